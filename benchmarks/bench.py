@@ -4,42 +4,47 @@
 
 """`make bench`: measure whole plays and other tools, and write the page that shows the results.
 
-Each result is saved as soon as it is measured, and replaces only the earlier result of the same name. With the default
-settings, the results go to docs/contributing. With any of the BENCH_* variables, they go to .build/bench.
+The results of a run are saved in .build/bench as soon as they are measured. Only a complete run with the default
+settings then replaces those in docs/contributing, so the published figures always come from a single run.
 """
 
 from __future__ import annotations
 
 import argparse
 import datetime
+import math
 import os
 import platform
 import re
 import subprocess
 import sys
-from collections.abc import Mapping
+import time
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from functools import partial
 from importlib import metadata
 from pathlib import Path
+from typing import Any
 
 import companions
 from layout import BUILD, ROOT
 
 from benchmarks.cluster import Failed
 from benchmarks.comparison.scenario import Scenario
-from benchmarks.comparison.tools import OTHER_TOOLS, compare_tools, install_tool
-from benchmarks.report import PUBLISHED, parse_name, save_result, write_page
+from benchmarks.comparison.tools import OTHER_TOOLS, Installation, compare_tools, install_tool
+from benchmarks.jobs import measure_jobs
+from benchmarks.report import PUBLISHED, Results, parse_name, read_results, save_results
 from benchmarks.shapes import SHAPES, measure_shape
 from tests.support import servers
 
 _DEFAULTS = {
     "BENCH_PG": "18",
-    "BENCH_ROUNDS": "3",
+    "BENCH_ROUNDS": "1",
     "BENCH_SHAPES": (
-        "tenants:200,tenants:2000,logins:500,logins:5000,acls:1000,acls:5000,acls:10000,tables:50000,"
-        "revokes:300,revokes:3000,databases:50,services:20,services:20@40,hosts:50,passwords:500,module:20,reports:20"
+        "tenants:100,tenants:1000,logins:5000,revokes:1000,acls:2000,tables:10000,services:20,hosts:10,module:20"
     ),
-    "BENCH_SIZES": "10x10,10x10@40,2x10x20@40,100x100",
+    "BENCH_JOBS": "200,2000",
+    "BENCH_SIZES": "10x10,100x100,2x10@40,2x10x1@40,2x10x20@40",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),
 }
 
@@ -51,11 +56,14 @@ _SYNTAX = {
     "BENCH_PG": "|".join(map(str, servers.SUPPORTED)),
     "BENCH_ROUNDS": _NUMBER,
     "BENCH_SHAPES": f"({'|'.join(SHAPES)}):{_NUMBER}{_LATENCY}",
+    "BENCH_JOBS": f"{_NUMBER}{_LATENCY}",
     "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}(x{_NUMBER})?{_LATENCY}",
     "BENCH_TOOLS": "|".join(map(re.escape, ("none", *OTHER_TOOLS))),
 }
 
-_LISTS = ("BENCH_SHAPES", "BENCH_SIZES", "BENCH_TOOLS")
+_PARTS = ("jobs", "tools", "shapes")
+
+_LISTS = ("BENCH_SHAPES", "BENCH_JOBS", "BENCH_SIZES", "BENCH_TOOLS")
 
 
 @dataclass(frozen=True)
@@ -65,6 +73,7 @@ class Settings:
     version: int
     rounds: int
     shapes: list[str]
+    jobs: list[str]
     sizes: list[str]
     tools: list[str]
 
@@ -82,19 +91,13 @@ def read_settings(variables: Mapping[str, str]) -> Settings:
         version=int(values["BENCH_PG"][0]),
         rounds=int(values["BENCH_ROUNDS"][0]),
         shapes=values["BENCH_SHAPES"],
+        jobs=values["BENCH_JOBS"],
         sizes=values["BENCH_SIZES"],
         tools=[tool for tool in values["BENCH_TOOLS"] if tool != "none"],
     )
 
 
-def choose_directory(settings: Settings) -> Path:
-    """Return the directory for the results. Only those of the default settings are published."""
-    if settings == read_settings({}):
-        return PUBLISHED
-    return BUILD / "bench"
-
-
-def describe_setup(settings: Settings) -> dict[str, str]:
+def describe_setup(settings: Settings) -> dict[str, Any]:
     """Return the circumstances of a measurement. They are published, so they include no host name or path."""
     commit = _run("git", "rev-parse", "--short=10", "HEAD")
     if _run("git", "status", "--porcelain", "--", "plugins", "benchmarks"):
@@ -110,6 +113,7 @@ def describe_setup(settings: Settings) -> dict[str, str]:
         "commit": commit,
         "machine": f"{len(os.sched_getaffinity(0))} cores of {processor} with {gigabytes:.0f} GB of memory",
         "versions": ", ".join(versions),
+        "rounds": settings.rounds,
     }
 
 
@@ -121,63 +125,95 @@ def _announce(step: str) -> None:
     print(f"{datetime.datetime.now():%H:%M:%S} {step}", flush=True)
 
 
-def run_shapes(settings: Settings, directory: Path) -> None:
-    setup = describe_setup(settings)
-    for name in settings.shapes:
-        _announce(f"measuring {name}")
-        kind, (size,), latency = parse_name(name)
-        costs, locks = measure_shape(SHAPES[kind](size), settings.version, settings.rounds, latency)
-        runs = {run: cost._asdict() for run, cost in costs.items()}
-        save_result(
-            directory, "shapes", name, {"setup": setup, "rounds": settings.rounds, "locks": locks, "runs": runs}
-        )
+def _measure_shape(settings: Settings, name: str) -> dict[str, Any]:
+    kind, (size,), latency = parse_name(name)
+    costs, locks = measure_shape(SHAPES[kind](size), settings.version, settings.rounds, latency)
+    return {"locks": locks, "runs": {run: cost._asdict() for run, cost in costs.items()}}
 
 
-def run_comparisons(settings: Settings, directory: Path) -> None:
-    setup = describe_setup(settings)
+def _measure_jobs(settings: Settings, name: str) -> dict[str, Any]:
+    _kind, (size,), latency = parse_name(name)
+    costs = measure_jobs(size, settings.version, settings.rounds, latency)
+    return {job: cost._asdict() for job, cost in costs.items()}
+
+
+def _compare_tools(settings: Settings, installed: dict[str, Installation], name: str) -> dict[str, Any]:
+    _kind, numbers, latency = parse_name(name)
+    seconds, round_trips = compare_tools(Scenario(*numbers), installed, settings.version, settings.rounds, latency)
+    return {"seconds": seconds, "round_trips": round_trips} if latency else {"seconds": seconds}
+
+
+def prepare(settings: Settings, parts: Collection[str]) -> dict[str, Installation]:
+    """Install the server and the other tools, and fill the bytecode cache, so that no play pays for that."""
+    servers.prepare([settings.version])
+    _run(sys.executable, "-m", "compileall", "-q", "plugins")
     installed = {}
-    for tool in settings.tools:
+    for tool in settings.tools if "tools" in parts else ():
         _announce(f"installing {tool} if necessary")
         installed[tool] = install_tool(tool)
-    versions = {tool: installation.version for tool, installation in installed.items()}
-    for size in settings.sizes:
-        _announce(f"comparing tools at {size}")
-        _kind, numbers, latency = parse_name(size)
-        seconds, round_trips = compare_tools(Scenario(*numbers), installed, settings.version, settings.rounds, latency)
-        result = {"setup": setup, "rounds": settings.rounds, "versions": versions, "seconds": seconds}
-        if latency:
-            result["round_trips"] = round_trips
-        save_result(directory, "tools", size, result)
+    return installed
 
 
-def _compile_plugins() -> None:
-    """Fill the bytecode cache, so that the first play does not pay for it."""
-    _run(sys.executable, "-m", "compileall", "-q", "plugins")
+def measure(settings: Settings, parts: Collection[str], installed: dict[str, Installation], directory: Path) -> bool:
+    """Replace the results in a directory. A failure does not stop the other measurements.
+
+    Returns:
+        Whether all measurements have succeeded.
+    """
+    setup = describe_setup(settings)
+    setup["tools"] = {tool: installation.version for tool, installation in installed.items()}
+    results: Results = {"setup": setup}
+    steps = {
+        "jobs": (settings.jobs, partial(_measure_jobs, settings)),
+        "tools": (settings.sizes, partial(_compare_tools, settings, installed)),
+        "shapes": (settings.shapes, partial(_measure_shape, settings)),
+    }
+    succeeded = True
+    began = time.monotonic()
+    for part in parts:
+        names, measure_one = steps[part]
+        for name in names:
+            _announce(f"measuring {part} {name}")
+            try:
+                result = measure_one(name)
+            except Failed as error:
+                # A failed task prints its whole plan after the reason.
+                print(str(error)[:5000], file=sys.stderr)
+                succeeded = False
+            else:
+                results.setdefault(part, {})[name] = result
+            setup["minutes"] = math.ceil((time.monotonic() - began) / 60)
+            save_results(directory, results)
+    return succeeded
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parts = ("all", "shapes", "tools", "page")
-    parser.add_argument("part", nargs="?", choices=parts, default="all", help="page only rewrites the page")
-    parser.add_argument("--to", type=Path, help="another directory for the results")
+    choices = ("all", *_PARTS, "install", "page")
+    explanation = "install measures nothing, and page rewrites the published page from its benchmarks.json"
+    parser.add_argument("part", nargs="?", choices=choices, default="all", help=explanation)
+    parser.add_argument("--to", type=Path, default=BUILD / "bench", help="another directory for the results")
     options = parser.parse_args()
+    if options.part == "page":
+        save_results(PUBLISHED, read_results(PUBLISHED))
+        return 0
+
     settings = read_settings(os.environ)
-    directory = options.to or choose_directory(settings)
+    parts = [options.part] if options.part in _PARTS else _PARTS
     servers.stop_on_signals()
     try:
-        if options.part != "page":
-            servers.prepare([settings.version])
-            _compile_plugins()
-        if options.part in ("all", "shapes"):
-            run_shapes(settings, directory)
-        if options.part in ("all", "tools"):
-            run_comparisons(settings, directory)
-    except (Failed, companions.Unavailable, servers.ServerError) as error:
-        # A failed task prints its whole plan after the reason.
-        print(str(error)[:5000], file=sys.stderr)
+        installed = prepare(settings, parts)
+        if options.part == "install":
+            return 0
+        succeeded = measure(settings, parts, installed, options.to)
+    except (companions.Unavailable, servers.ServerError) as error:
+        print(error, file=sys.stderr)
         return 1
-    _announce(f"wrote {write_page(directory)}")
-    return 0
+    _announce(f"wrote the results to {options.to}")
+    if succeeded and options.part == "all" and settings == read_settings({}):
+        save_results(PUBLISHED, read_results(options.to))
+        _announce(f"published them in {PUBLISHED}")
+    return 0 if succeeded else 1
 
 
 if __name__ == "__main__":

@@ -21,9 +21,8 @@ from typing import Any, NamedTuple
 
 import psycopg
 
-from benchmarks.proxy import add_latency
+from benchmarks.proxy import RoundTrips, add_latency
 from tests.support import servers
-from tests.support.traffic import Traffic
 
 DATABASE = "bench"
 
@@ -66,7 +65,7 @@ class Cost(NamedTuple):
         client: The CPU time of the program and its children, in seconds.
         server: The CPU time of PostgreSQL, in seconds.
         memory: The peak resident memory of the largest client process, in MB.
-        round_trips: The round trips on all connections, including the logins. They are counted only with latency.
+        round_trips: The round trips that the program has waited for. They are counted only with latency.
     """
 
     wall: float
@@ -105,14 +104,14 @@ class Cluster:
         work: The working directory and the home directory of the measured programs.
         host: The address or socket directory that they connect to.
         port: The port that they connect to.
-        traffic: The connections that have passed through the proxy, if there is one.
+        trips: The counter of the proxy, if there is one.
     """
 
     server: servers.Server
     work: Path
     host: str
     port: int
-    traffic: list[Traffic]
+    trips: RoundTrips
 
     def connect(self, database: str = DATABASE) -> psycopg.Connection[Any]:
         host = self.server.socket_directory
@@ -135,7 +134,7 @@ class Cluster:
             Failed: The program failed. The message includes all of its output.
         """
         report = self.work / "cost.json"
-        self.traffic.clear()
+        trips_before = self.trips.count
         server_before = self._read_cpu_time()
         process = subprocess.run(
             [sys.executable, "-I", "-S", str(_LAUNCHER), str(report), *command.arguments],
@@ -151,7 +150,7 @@ class Cluster:
             program = " ".join(command.arguments)
             raise Failed(f'"{program}" exited with code {process.returncode}:\n{process.stdout}')
         server_time = self._read_cpu_time() - server_before
-        round_trips = sum(connection.round_trips for connection in self.traffic)
+        round_trips = self.trips.count - trips_before
         return Cost(server=server_time, round_trips=round_trips, **json.loads(report.read_text())), process.stdout
 
     def _build_environment(self) -> dict[str, str]:
@@ -163,7 +162,7 @@ class Cluster:
     def _read_cpu_time(self) -> float:
         """Return the CPU seconds that the server's processes have used, including those that have exited."""
         # A backend that exits while /proc is being read could be counted twice, or not at all.
-        time.sleep(0.3)
+        time.sleep(0.15)
         postmaster = str(self.server.process.pid)
         ticks = 0
         for path in Path("/proc").glob("[0-9]*/stat"):
@@ -196,11 +195,11 @@ def start_cluster(
     server = servers.start(version, settings, scratch=_SCRATCH)
     try:
         with tempfile.TemporaryDirectory(prefix="pgar-bench-") as work, ExitStack() as stack:
-            cluster = Cluster(server, Path(work), server.socket_directory, server.port, [])
+            cluster = Cluster(server, Path(work), server.socket_directory, server.port, RoundTrips())
             if latency:
                 socket_path = f"{server.socket_directory}/.s.PGSQL.{server.port}"
-                port, traffic = stack.enter_context(add_latency(socket_path, latency))
-                cluster = Cluster(server, Path(work), "127.0.0.1", port, traffic)
+                port, trips = stack.enter_context(add_latency(socket_path, latency))
+                cluster = Cluster(server, Path(work), "127.0.0.1", port, trips)
             cluster.execute([f"CREATE DATABASE {DATABASE}"], "postgres")
             cluster.execute(objects)
             cluster.vacuum()

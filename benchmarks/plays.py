@@ -45,6 +45,17 @@ def write_play(
         collections: The directory that contains `ansible_collections`. By default, the play uses this checkout.
     """
     write_yaml(path, [{"hosts": "all", "connection": "local", "gather_facts": False, "tasks": tasks}])
+    return _build_command(["--inventory", ",".join(hosts) + ",", str(path)], collections)
+
+
+def call_playbook(directory: Path, name: str, variables: dict[str, Any]) -> Command:
+    """Write the variables for a bundled playbook, and return the command that runs it."""
+    path = directory / f"{name}-variables.yml"
+    write_yaml(path, variables)
+    return _build_command([f"pg_access.reconcile.{name}", "--extra-vars", f"@{path}"])
+
+
+def _build_command(arguments: list[str], collections: Path | None = None) -> Command:
     variables = {
         "ANSIBLE_COLLECTIONS_PATH": str(collections or tree.link_checkout()),
         "ANSIBLE_PIPELINING": "1",
@@ -52,7 +63,7 @@ def write_play(
         "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
     }
     program = Path(sys.executable).with_name("ansible-playbook")
-    return Command([str(program), "--inventory", ",".join(hosts) + ",", str(path)], variables)
+    return Command([str(program), *arguments], variables)
 
 
 def in_check_mode(play: Command) -> Command:
@@ -67,14 +78,16 @@ def as_module(play: Command, directory: Path) -> Command:
     return replace(play, arguments=[*play.arguments, "--extra-vars", f"ansible_python_interpreter={python}"])
 
 
-def measure_play(cluster: Cluster, play: Command, *, changed_hosts: int) -> Cost:
+def measure_play(cluster: Cluster, play: Command, *, changed_hosts: int, shows: str = "") -> Cost:
     """Run a play and return its cost.
 
     Raises:
-        Failed: The play failed, or reported changes for another number of hosts.
+        Failed: The play failed, reported changes for another number of hosts, or did not print `shows`.
     """
     cost, output = cluster.measure(play)
     reported = len(re.findall(r" ok=\d+ +changed=[1-9]", output))
     if reported != changed_hosts:
         raise Failed(f"the play changed {reported} hosts instead of {changed_hosts}:\n{output}")
+    if shows not in output:
+        raise Failed(f'the play did not print "{shows}":\n{output}')
     return cost

@@ -23,6 +23,9 @@ PUBLISHED = ROOT / "docs" / "contributing"
 #: The results of one part of the benchmark, by shape or by size.
 Part = dict[str, dict[str, Any]]
 
+#: The `setup` of a run, and each `Part` that it has measured.
+Results = dict[str, Any]
+
 _RESULTS, _PAGE = "benchmarks.json", "benchmarks.md"
 _BEGIN, _END = "<!-- begin: results -->\n", "<!-- end: results -->\n"
 
@@ -44,21 +47,16 @@ _LINEAR = 1.2
 _MEASURABLE = 0.05
 
 
-def read_results(directory: Path) -> dict[str, Part]:
-    path = directory / _RESULTS
-    if not path.exists():
-        return {"shapes": {}, "tools": {}}
-    return dict(json.loads(path.read_text()))
+def read_results(directory: Path) -> Results:
+    return dict(json.loads((directory / _RESULTS).read_text()))
 
 
-def save_result(directory: Path, part: str, name: str, result: dict[str, Any]) -> None:
-    """Add a result to those in the directory or replace it, and update the page."""
-    results = read_results(directory)
-    results[part][name] = result
-    results[part] = {key: results[part][key] for key in sorted(results[part], key=_rank)}
+def save_results(directory: Path, results: Results) -> None:
+    """Write the results of a run and their page."""
+    page = render_page(results)
     directory.mkdir(parents=True, exist_ok=True)
     (directory / _RESULTS).write_text(json.dumps(results, indent=1) + "\n")
-    write_page(directory)
+    (directory / _PAGE).write_text(page)
 
 
 def parse_name(name: str) -> tuple[str, list[int], int]:
@@ -70,25 +68,20 @@ def parse_name(name: str) -> tuple[str, list[int], int]:
 
 def _rank(name: str) -> list[int]:
     kind, numbers, latency = parse_name(name)
-    return [list(SHAPES).index(kind) if kind else 0, latency, *numbers]
+    return [list(SHAPES).index(kind), latency, *numbers]
 
 
-def write_page(directory: Path) -> Path:
-    """Write the page for the results in a directory, and return its path."""
-    page = render_page(read_results(directory))
-    directory.mkdir(parents=True, exist_ok=True)
-    (directory / _PAGE).write_text(page)
-    return directory / _PAGE
-
-
-def render_page(results: dict[str, Part]) -> str:
+def render_page(results: Results) -> str:
     """Return the published page with these results between its markers."""
-    shapes, tools = results["shapes"], results["tools"]
-    blocks = _describe_setups({**shapes, **tools}) or ["No results have been published yet."]
+    jobs, tools = results.get("jobs", {}), results.get("tools", {})
+    shapes = dict(sorted(results.get("shapes", {}).items(), key=lambda item: _rank(item[0])))
+    blocks = [_describe_setup(results["setup"]) if results else "No results have been published yet."]
+    if tools:
+        blocks += _describe_tools(tools, results["setup"]["tools"])
+    if jobs:
+        blocks += _describe_jobs(jobs)
     if shapes:
         blocks += _describe_shapes(shapes)
-    if tools:
-        blocks += _describe_tools(tools)
     losses = [*_list_faster_tools(tools), *_list_lock_limits(shapes), *_list_superlinear_growth(shapes)]
     if losses:
         blocks += ["## Performance limitations", "\n".join(f"- {loss}" for loss in losses)]
@@ -98,50 +91,50 @@ def render_page(results: dict[str, Part]) -> str:
     return before + _BEGIN + "\n" + "\n\n".join(blocks) + "\n\n" + after
 
 
-def _describe_setups(results: Part) -> list[str]:
-    """Return a sentence for each setup. If there are several, each names the results that it applies to."""
-    names_by_setup: dict[str, list[str]] = {}
-    for name, result in results.items():
-        setup = "on {date} at commit {commit}, on {machine}, using {versions}".format_map(result["setup"])
-        names_by_setup.setdefault(setup, []).append(_format_name(name))
-    if len(names_by_setup) == 1:
-        return [f"Measured {setup}." for setup in names_by_setup]
-    return [f"Measured {setup}: {'; '.join(names)}." for setup, names in names_by_setup.items()]
+def _describe_setup(setup: dict[str, Any]) -> str:
+    text = "Measured on {date} at commit {commit}, on {machine}, using {versions}. The run took {minutes} min."
+    if setup["rounds"] == 1:
+        return f"{text.format_map(setup)} Each figure is a single measurement."
+    return f"{text.format_map(setup)} Each figure is the median of {setup['rounds']} rounds."
 
 
-def _describe_shapes(shapes: Part) -> list[str]:
-    elapsed_rows = []
-    resource_rows = []
-    for name, result in shapes.items():
-        ping = result["runs"]["ping"]["wall"]
-        costs = [result["runs"][run] for run in _SHAPE_RUNS]
-        elapsed = [f"{_format_number(cost['wall'])} ({cost['wall'] / ping:.1f})" for cost in costs]
-        elapsed_rows.append([_format_name(name), _format_number(ping), *elapsed])
-        cpu = [f"{_format_number(cost['client'])} + {_format_number(cost['server'])}" for cost in costs]
-        memory = max(cost["memory"] for cost in costs)
-        resource_rows.append([_format_name(name), *cpu, f"{memory:,.0f} MB"])
+def _describe_jobs(sizes: Part) -> list[str]:
+    rows = []
+    for job in next(iter(sizes.values())):
+        costs = [result[job] for result in sizes.values()]
+        rows.append([job, *(f"{_format_number(cost['wall'])} s, {cost['memory']:,.0f} MB" for cost in costs)])
     return [
-        "## Workloads",
-        "Elapsed time in seconds and, in parentheses, relative to a play that only runs `ping` on the same hosts:",
-        _format_table(["Shape", "Ping", *_SHAPE_RUNS], elapsed_rows),
-        "CPU time in seconds (client + server), and the peak memory usage of the largest client process in any run:",
-        _format_table(["Shape", *_SHAPE_RUNS, "Memory"], resource_rows),
+        "## Jobs",
+        "Elapsed time, and the peak memory usage of the largest client process, by the size of each database:",
+        _format_table(["Job", *(_format_name(f"tables:{size}") for size in sizes)], rows),
     ]
 
 
-def _describe_tools(comparisons: Part) -> list[str]:
+def _describe_shapes(shapes: Part) -> list[str]:
+    rows = []
+    for name, result in shapes.items():
+        runs = result["runs"]
+        elapsed = [_format_number(runs[run]["wall"]) for run in ("ping", *_SHAPE_RUNS)]
+        memory = max(runs[run]["memory"] for run in _SHAPE_RUNS)
+        rows.append([_format_name(name), *elapsed, f"{memory:,.0f} MB"])
+    return [
+        "## Workloads",
+        "Elapsed time in seconds, and the peak memory usage of the largest client process in any run:",
+        _format_table(["Shape", "Ping", *_SHAPE_RUNS, "Memory"], rows),
+    ]
+
+
+def _describe_tools(comparisons: Part, versions: dict[str, str]) -> list[str]:
     tools: dict[str, None] = {}
-    versions: dict[str, None] = {}
     for result in comparisons.values():
         tools.update(dict.fromkeys(tool for tool in result["seconds"] if tool != PING_PLAY))
-        versions.update(dict.fromkeys(f"{tool} {version}" for tool, version in result["versions"].items()))
     rows = []
     for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
         rows.append([_format_name(size), run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
     pings = [result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values()]
     notes = f"A play that only runs `ping` took {_format_number(min(pings))} to {_format_number(max(pings))} seconds."
     if versions:
-        notes += f" Versions tested: {', '.join(versions)}."
+        notes += f" Versions tested: {', '.join(map(' '.join, versions.items()))}."
     table = _format_table(["Size", "Run", *tools], rows)
     return [
         "## Comparison with other tools",
@@ -161,7 +154,7 @@ def _describe_round_trips(comparisons: Part, tools: Sequence[str]) -> list[str]:
     if not rows:
         return []
     return [
-        "Round trips on all connections, including one for each login:",
+        "The round trips that each program waits for, including TCP handshakes and logins. Concurrent ones count once:",
         _format_table(["Size", "Run", *tools], rows),
     ]
 
@@ -222,8 +215,8 @@ def _format_name(name: str) -> str:
     kind, numbers, latency = parse_name(name)
     text = f"{numbers[0]:,} {_UNITS.get(kind, kind)}" if kind else "x".join(map(str, numbers[:2]))
     if len(numbers) > 2:
-        text += f" in {numbers[2]} databases"
-    return f"{text} at {latency} ms" if latency else text
+        text += f" in {numbers[2]} databases" if numbers[2] > 1 else " in 1 database, with `databases`,"
+    return f"{text} at {latency} ms" if latency else text.rstrip(",")
 
 
 def _format_number(value: float) -> str:

@@ -64,13 +64,14 @@ class Shape:
         return [*statements, "RESET ROLE", *self.setup]
 
 
-def _grant(
+def grant(
     role: str, schema: str | list[str], name: str | list[str] = "*", privileges: tuple[str, ...] = ("SELECT",)
 ) -> dict[str, Any]:
+    """Return an entry for tables."""
     return {"role": role, "privileges": privileges, "object": {"type": "table", "schema": schema, "name": name}}
 
 
-def _build_base(schema_count: int, table_count: int) -> Shape:
+def build_base(schema_count: int, table_count: int, database_count: int = 1) -> Shape:
     """Return tables that are spread evenly over schemas, with one group that reads and one login that writes them."""
     tables: dict[str, list[str]] = {}
     for number in range(table_count):
@@ -83,14 +84,14 @@ def _build_base(schema_count: int, table_count: int) -> Shape:
             {"name": "app", "login": True},
             {"name": "bi", "login": True, "member_of": "reader"},
         ],
-        "grants": [_grant("reader", schemas), _grant("app", schemas, privileges=_WRITE)],
+        "grants": [grant("reader", schemas), grant("app", schemas, privileges=_WRITE)],
     }
-    return Shape(tables, manifest)
+    return Shape(tables, manifest, copies=[f"{DATABASE}{number}" for number in range(1, database_count)])
 
 
 def build_tenants(size: int) -> Shape:
     """Return a shape in which each tenant has a schema with five tables, two groups and a login."""
-    shape = _build_base(size, 5 * size)
+    shape = build_base(size, 5 * size)
     all_tables = {"type": "table", "name": "*"}
     shape.manifest["profiles"] = {
         "ro": {"grants": [{"privileges": "SELECT", "object": all_tables}]},
@@ -104,13 +105,13 @@ def build_tenants(size: int) -> Shape:
 
 def build_logins(size: int) -> Shape:
     """Return a shape in which each login is a member of three out of 200 groups, each of which reads one schema."""
-    shape = _build_base(200, 1000)
+    shape = build_base(200, 1000)
     groups = []
     for schema in shape.tables:
         group = f"{schema}_readers"
         groups.append(group)
         shape.manifest["roles"].append({"name": group})
-        shape.manifest["grants"].append(_grant(group, schema))
+        shape.manifest["grants"].append(grant(group, schema))
     chooser = random.Random(1)  # noqa: S311 - every run must get the same memberships
     for number in range(size):
         shape.manifest["roles"].append({"name": f"u{number}", "login": True, "member_of": chooser.sample(groups, 3)})
@@ -119,7 +120,7 @@ def build_logins(size: int) -> Shape:
 
 def build_revokes(size: int) -> Shape:
     """Return a shape in which an admin login with CREATEROLE removes the logins that it has created from a group."""
-    shape = _build_base(2, 20)
+    shape = build_base(2, 20)
     logins = [f"u{number}" for number in range(size)]
     shape.setup = [
         "CREATE ROLE access_admin LOGIN CREATEROLE IN ROLE migrator",
@@ -135,7 +136,7 @@ def build_revokes(size: int) -> Shape:
 
 def build_acls(size: int) -> Shape:
     """Return a shape in which no two tables have the same ACL: the bits of a table's number select its readers."""
-    shape = _build_base(10, size)
+    shape = build_base(10, size)
     first_number = 0
     logins = [f"u{bit}" for bit in range(size.bit_length())]
     shape.manifest["roles"].extend({"name": login, "login": True} for login in logins)
@@ -143,19 +144,19 @@ def build_acls(size: int) -> Shape:
         for bit, login in enumerate(logins):
             readable = [name for number, name in enumerate(names, first_number) if number & (1 << bit)]
             if readable:
-                shape.manifest["grants"].append(_grant(login, schema, readable))
+                shape.manifest["grants"].append(grant(login, schema, readable))
         first_number += len(names)
     return shape
 
 
 def build_tables(size: int) -> Shape:
     """Return a shape with tables in ten schemas."""
-    return _build_base(10, size)
+    return build_base(10, size)
 
 
 def build_views(size: int) -> Shape:
     """Return a shape with views that obey the policies of their tables, ten for each table."""
-    shape = _build_base(10, max(size // 10, 1))
+    shape = build_base(10, max(size // 10, 1))
     tables = [f"{schema}.{name}" for schema, names in shape.tables.items() for name in names]
     shape.setup.append("SET ROLE migrator")
     for table in tables:
@@ -170,9 +171,7 @@ def build_views(size: int) -> Shape:
 
 def build_databases(size: int) -> Shape:
     """Return a shape in which one task manages databases with 20 tables each."""
-    shape = _build_base(2, 20)
-    shape.copies = [f"{DATABASE}{number}" for number in range(1, size)]
-    return shape
+    return build_base(2, 20, size)
 
 
 def build_hosts(size: int) -> Shape:
@@ -189,14 +188,14 @@ def build_services(size: int) -> Shape:
         group = f"{database}_rw"
         shape.own_manifests[database] = {
             "roles": [{"name": group}, {"name": f"{database}_app", "login": True, "member_of": group}],
-            "grants": [_grant(group, list(shape.tables), privileges=_WRITE)],
+            "grants": [grant(group, list(shape.tables), privileges=_WRITE)],
         }
     return shape
 
 
 def build_passwords(size: int) -> Shape:
     """Return a shape in which each login has a password, which every run compares with its SCRAM verifier."""
-    shape = _build_base(2, 20)
+    shape = build_base(2, 20)
     logins = [f"u{number}" for number in range(size)]
     shape.manifest["roles"].extend({"name": login, "login": True, "member_of": "reader"} for login in logins)
     shape.options["passwords"] = {login: secrets.token_urlsafe() for login in logins}
@@ -205,7 +204,7 @@ def build_passwords(size: int) -> Shape:
 
 def build_module(size: int) -> Shape:
     """Return a shape with tables in two schemas, whose task runs as a module."""
-    shape = _build_base(2, size)
+    shape = build_base(2, size)
     shape.on_managed_host = True
     return shape
 
@@ -217,7 +216,7 @@ def build_reports(size: int) -> Shape:
     return shape
 
 
-#: The function that builds each kind of shape at a given size, in the order of the published tables.
+#: The function that builds each kind of shape at a given size.
 SHAPES: dict[str, Callable[[int], Shape]] = {
     "tenants": build_tenants,
     "logins": build_logins,

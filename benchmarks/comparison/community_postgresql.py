@@ -19,7 +19,7 @@ from benchmarks.comparison.scenario import PROFILES, Scenario
 from benchmarks.plays import measure_play, write_play
 
 #: The number of measured items.
-SAMPLE = 60
+SAMPLE = 30
 
 
 @dataclass(frozen=True)

@@ -41,15 +41,18 @@ PROFILES: dict[str, dict[str, list[str]]] = {
 
 @dataclass(frozen=True)
 class Scenario:
-    """A size: S schemas with T tables each, in one or more databases that share the roles."""
+    """A size: S schemas with T tables each, in one or more databases that share the roles.
+
+    With a number of databases, even 1, the collection's task uses the `databases` option instead of `login_db`.
+    """
 
     schemas: int
     tables: int
-    databases: int = 1
+    databases: int | None = None
 
     @property
     def database_names(self) -> list[str]:
-        return [DATABASE, *(f"{DATABASE}{number}" for number in range(1, self.databases))]
+        return [DATABASE, *(f"{DATABASE}{number}" for number in range(1, self.databases or 1))]
 
     @property
     def schema_names(self) -> list[str]:

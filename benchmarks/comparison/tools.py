@@ -64,13 +64,14 @@ def compare_tools(
 ) -> tuple[Figures, Figures]:
     """Measure the tools alternately on a new server, and return their median times and round trips.
 
-    With several databases, only ldap2pg is compared, because the others connect to one database at a time.
+    With a number of databases, only ldap2pg is compared, because the others connect to one database at a time.
+    community.postgresql is skipped with latency, because even its sample would take minutes.
 
     Raises:
         Failed: A tool failed, or did not produce the scenario's privileges.
     """
     copies = scenario.database_names[1:]
-    if copies:
+    if scenario.databases:
         installed = {name: installed[name] for name in installed if name == "ldap2pg"}
     # Most of the tools name every table in a single transaction.
     with start_cluster(version, scenario.create_objects(), copies=copies, locks=MORE_LOCKS, latency=latency) as cluster:
@@ -87,7 +88,7 @@ def compare_tools(
         for tool, costs in samples.items():
             timings[tool] = {run: compute_median(costs[run]).wall for run in costs}
             round_trips[tool] = {run: compute_median(costs[run]).round_trips for run in costs}
-        if COMMUNITY in installed:
+        if COMMUNITY in installed and not latency:
             _drop_roles(cluster, scenario)
             startup = timings[PING_PLAY]["no-op"]
             timings[COMMUNITY] = community_postgresql.estimate(cluster, scenario, installed[COMMUNITY].path, startup)
@@ -100,11 +101,11 @@ def _write_commands(
     """Write the tools' files, and return each tool's commands by run, in the order in which they must run."""
     write_yaml(cluster.work / "access.yml", scenario.build_manifest())
     options: dict[str, Any] = {"login_db": DATABASE, "manifest": ["access.yml"]}
-    if scenario.databases > 1:
+    if scenario.databases:
         options = {"databases": {database: ["access.yml"] for database in scenario.database_names}}
     play = write_play(cluster.work / "site.yml", [{RECONCILE: options}])
     commands = {COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play}}
-    if scenario.databases == 1:
+    if not scenario.databases:
         # psql sends statements that are separated by \; in one round trip.
         (cluster.work / "apply.sql").write_text("\\;\n".join(scenario.write_shortest_sql()) + ";\n")
         psql = Command([str(servers.install_psql()), "--quiet", "--set", "ON_ERROR_STOP=1", "--file", "apply.sql"])

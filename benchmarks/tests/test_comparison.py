@@ -150,10 +150,10 @@ def test_community_postgresql(scenario: Scenario) -> None:
 @pytest.mark.parametrize("scenario", [Scenario(10, 10), Scenario(20, 50), Scenario(100, 100)], ids=str)
 def test_sample_has_the_proportions_of_the_whole(scenario: Scenario) -> None:
     whole = community_postgresql.list_items(scenario)
-    part = whole.take_sample(60)
-    assert part.count == 60
+    part = whole.take_sample(community_postgresql.SAMPLE)
+    assert part.count == community_postgresql.SAMPLE
     for kind in ("groups", "logins", "memberships", "privileges"):
-        exact = 60 * len(getattr(whole, kind)) / whole.count
+        exact = part.count * len(getattr(whole, kind)) / whole.count
         assert abs(len(getattr(part, kind)) - exact) < 1
     roles = {*part.groups, *part.logins}
     for membership in part.memberships:

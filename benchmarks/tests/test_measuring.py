@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from layout import BUILD, ROOT
+from layout import ROOT
 
 from benchmarks import bench, report, shapes
 from benchmarks.cluster import MORE_LOCKS, Cluster, Command, Cost, Failed, start_cluster
@@ -51,8 +51,26 @@ def test_each_round_trip_is_counted_and_delayed() -> None:
     with start_cluster(VERSION, [], latency=100) as distant:
         cost, output = distant.measure(Command([str(servers.install_psql()), "-At", *["--command", "SELECT 7"] * 4]))
     assert output.split() == ["7"] * 4
+    # The TCP handshake and the login come first.
+    assert cost.round_trips == 6
+    assert cost.wall > 0.6
+
+
+def test_round_trips_that_overlap_count_once() -> None:
+    code = """
+import psycopg
+connections = [psycopg.connect(autocommit=True, gssencmode="disable").pgconn for _ in range(2)]
+for connection in connections:
+    connection.enter_pipeline_mode()
+    for _ in range(3):
+        connection.send_query_params(b"SELECT 1", None)
+        connection.pipeline_sync()
+for connection in connections:
+    assert connection.get_result().ntuples == 1
+"""
+    with start_cluster(VERSION, [], latency=500) as distant:
+        cost, _output = run_python(distant, code)
     assert cost.round_trips == 5
-    assert cost.wall > 0.5
 
 
 def test_module_runs_with_the_other_interpreter(cluster: Cluster) -> None:
@@ -115,20 +133,34 @@ def test_invalid_variable_is_rejected(name: str, value: str) -> None:
         bench.read_settings({name: value})
 
 
-def test_only_the_default_settings_are_published() -> None:
+@pytest.mark.parametrize(
+    ("part", "rounds", "fails", "is_published"),
     # make exports variables that are not set as empty strings.
-    assert bench.choose_directory(bench.read_settings({"BENCH_PG": ""})) == report.PUBLISHED
-    assert bench.choose_directory(bench.read_settings({"BENCH_ROUNDS": "1"})) == BUILD / "bench"
+    [("all", "", False, True), ("all", "", True, False), ("all", "3", False, False), ("jobs", "", False, False)],
+)
+def test_only_a_complete_default_run_is_published(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, part: str, rounds: str, fails: bool, is_published: bool
+) -> None:
+    def measure(*_arguments: object) -> bool:
+        report.save_results(tmp_path, {})
+        return not fails
+
+    monkeypatch.setattr(bench, "prepare", lambda *_arguments: {})
+    monkeypatch.setattr(bench, "measure", measure)
+    monkeypatch.setattr(bench, "PUBLISHED", tmp_path / "docs")
+    monkeypatch.setenv("BENCH_ROUNDS", rounds)
+    monkeypatch.setattr(sys, "argv", ["bench", part, "--to", str(tmp_path)])
+    assert bench.main() == int(fails)
+    assert (tmp_path / "docs").exists() == is_published
 
 
-def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_shape_and_job_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"{kind}:2" for kind in shapes.SHAPES]
-    variables = {"PG": str(VERSION), "ROUNDS": "1", "SHAPES": ",".join(names), "SIZES": "1x2@1,1x2x3", "TOOLS": "none"}
+    variables = {"PG": str(VERSION), "JOBS": "4", "SHAPES": ",".join(names), "SIZES": "1x2@1,1x2x3", "TOOLS": "none"}
     for name, value in variables.items():
         monkeypatch.setenv(f"BENCH_{name}", value)
-    for part in ("shapes", "tools"):
-        monkeypatch.setattr(sys, "argv", ["bench", part, "--to", str(tmp_path)])
-        assert bench.main() == 0
+    monkeypatch.setattr(sys, "argv", ["bench", "--to", str(tmp_path)])
+    assert bench.main() == 0
     text = (tmp_path / "benchmarks.json").read_text()
     results = json.loads(text)
     assert list(results["shapes"]) == names
@@ -138,3 +170,4 @@ def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: 
     page = (tmp_path / "benchmarks.md").read_text()
     assert "| 2 hosts |" in page and page.count("| 1x2 at 1 ms | first apply |") == 2
     assert "| 1x2 in 3 databases | no-op |" in page
+    assert "| Job | 4 tables |" in page and "| expiry job, everything due |" in page

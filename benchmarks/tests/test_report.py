@@ -6,41 +6,39 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 from benchmarks.comparison.tools import COLLECTION, COMMUNITY, PING_PLAY, SQL
-from benchmarks.report import PUBLISHED, read_results, render_page, save_result
+from benchmarks.report import PUBLISHED, read_results, render_page
 
-SETUP = {"date": "2026-01-02", "commit": "abc", "machine": "2 cores", "versions": "PostgreSQL 18.1"}
+SETUP: dict[str, Any] = {
+    "date": "2026-01-02",
+    "commit": "abc",
+    "machine": "2 cores",
+    "versions": "PostgreSQL 18.1",
+    "minutes": 9,
+    "rounds": 1,
+    "tools": {"pgroles": "0.15.0"},
+}
 
 
-def build_shape(client: float = 1.5, locks: int | None = None, commit: str = "abc") -> dict[str, Any]:
+def build_shape(client: float = 1.5, locks: int | None = None) -> dict[str, Any]:
     cost = {"wall": 2.0, "client": client, "server": 0.25, "memory": 70.2}
     runs = dict.fromkeys(("plan", "first apply", "no-op", "one change"), cost)
     runs["ping"] = {**cost, "wall": 0.5}
     runs["plan"] = {**cost, "client": 1.0, "memory": 90.0}
-    return {"setup": {**SETUP, "commit": commit}, "locks": locks, "runs": runs}
+    return {"locks": locks, "runs": runs}
 
 
 def test_published_page_shows_the_published_results() -> None:
     assert render_page(read_results(PUBLISHED)) == (PUBLISHED / "benchmarks.md").read_text()
 
 
-def test_shape_is_shown_with_its_setup_and_relative_to_ping() -> None:
-    page = render_page({"shapes": {"acls:5000": build_shape()}, "tools": {}})
-    assert "Measured on 2026-01-02 at commit abc, on 2 cores, using PostgreSQL 18.1.\n" in page
-    assert "| 5,000 distinct ACLs | 0.50 | 2.0 (4.0) | 2.0 (4.0) | 2.0 (4.0) | 2.0 (4.0) |" in page
-    assert "| 5,000 distinct ACLs | 1.0 + 0.25 | 1.5 + 0.25 | 1.5 + 0.25 | 1.5 + 0.25 | 90 MB |" in page
+def test_shape_is_shown_with_the_setup() -> None:
+    page = render_page({"setup": SETUP, "shapes": {"acls:5000": build_shape()}})
+    assert "Measured on 2026-01-02 at commit abc, on 2 cores, using PostgreSQL 18.1. The run took 9 min." in page
+    assert "| 5,000 distinct ACLs | 0.50 | 2.0 | 2.0 | 2.0 | 2.0 | 90 MB |" in page
     assert "## Performance limitations" not in page
-
-
-def test_merged_results_keep_their_own_commits(tmp_path: Path) -> None:
-    for name, commit in (("logins:5", "old"), ("tenants:1000", "old"), ("tenants:200", "old"), ("logins:5", "new")):
-        save_result(tmp_path, "shapes", name, build_shape(commit=commit))
-    page = (tmp_path / "benchmarks.md").read_text()
-    assert "commit old, on 2 cores, using PostgreSQL 18.1: 200 tenants; 1,000 tenants.\n" in page
-    assert "commit new, on 2 cores, using PostgreSQL 18.1: 5 logins.\n" in page
 
 
 def test_superlinear_growth_and_lock_limits_are_losses() -> None:
@@ -50,7 +48,7 @@ def test_superlinear_growth_and_lock_limits_are_losses() -> None:
         "logins:10": build_shape(1),
         "logins:100": build_shape(11.9, locks=2048),
     }
-    losses = render_page({"shapes": shapes, "tools": {}}).partition("## Performance limitations")[2]
+    losses = render_page({"setup": SETUP, "shapes": shapes}).partition("## Performance limitations")[2]
     assert "The client uses 13 times as much CPU time for 100 tenants as for 10 tenants (no-op)." in losses
     assert "as for 10 logins" not in losses
     assert "The first apply for 100 logins overflows the default lock table" in losses
@@ -64,8 +62,7 @@ def test_faster_tools_are_losses() -> None:
         "pgroles": {"plan": 0.25, "first apply": 4.0, "no-op": 0.5},
         COMMUNITY: {"first apply": 500.0, "no-op": 400.0},
     }
-    result = {"setup": SETUP, "versions": {"pgroles": "0.15.0"}, "seconds": seconds}
-    page = render_page({"shapes": {}, "tools": {"10x10": result}})
+    page = render_page({"setup": SETUP, "tools": {"10x10": {"seconds": seconds}}})
     assert "| 10x10 | no-op | 1.0 |  | 0.50 (0.50) | about 400 (400) |" in page
     assert "Versions tested: pgroles 0.15.0." in page
     assert [line for line in page.splitlines() if "slower" in line] == [

@@ -219,7 +219,7 @@ class ControllerTask:
 
 def _adapt_to_formats(response: Response, request: Request) -> Response:
     """Return a response whose advice can be followed in the formats of the task's files."""
-    formats = {name for policy in request.policies.values() for name in policy.formats}
+    formats = {name for policy in request.policies.values() for name in policy.formats.values()}
     output = response.output
     if output is not None:
         reports = [replace(report, content=adapt_result(report.content, formats)) for report in output.reports]

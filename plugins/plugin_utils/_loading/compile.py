@@ -138,6 +138,6 @@ def _raise_problems(declarations: Iterable[EntryCollector]) -> None:
     formats: set[str] = set()
     for declared in declarations:
         problems += declared.report.problems
-        formats |= declared.formats
+        formats.update(declared.formats.values())
     if problems:
         raise ManifestInvalid([adapt_hint(problem, formats) for problem in problems])

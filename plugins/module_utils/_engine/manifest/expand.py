@@ -81,7 +81,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         api_roles=_find_api_roles(grants, defaults),
         line_numbers=declared.report.lines,
         reasons=declared.reasons,
-        formats=frozenset(declared.formats),
+        formats=declared.formats,
         warnings=(*declared.warnings, *warnings),
     )
 

@@ -129,6 +129,7 @@ class ClusterManifest:
             # Assertions are evaluated in each database. Without any, a new superuser must still be noticed.
             assertions=() if databases else on_superusers,
             ignore_roles=tuple(dict.fromkeys(pattern for each in policies for pattern in each.ignore_roles)),
+            formats={prefix: name for each in policies for prefix, name in each.formats.items()},
             databases=(),
             database_owner=None,
         )
@@ -165,7 +166,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         grants=policy.grants + other.grants,
         default_privileges=policy.default_privileges + other.default_privileges,
         claims=policy.claims + other.claims,
-        formats=policy.formats | other.formats,
+        formats={**policy.formats, **other.formats},
         assertions=policy.assertions + other.assertions,
         ignore_roles=policy.ignore_roles + other.ignore_roles,
         ignore_schemas=policy.ignore_schemas + other.ignore_schemas,

@@ -36,7 +36,7 @@ _COVERS = {kind: (kind,) for kind in KINDS}
 
 def add_pgroles_manifest(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
     """Validate a pgroles manifest, and add its entries to ``declared`` and its possible secrets to ``secrets``."""
-    declared.formats.add(PGROLES)
+    declared.formats[document.path] = PGROLES
     report = declared.report
     # pgroles ignores "<<" like any unknown key, so a role without LOGIN there could have it here.
     for path in document.merge_key_paths:

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from ....module_utils._engine.common.formatting import show_value
 from ....module_utils._engine.common.secrets import Secrets
 from ....module_utils._engine.manifest.declarations import EntryCollector
+from ....module_utils._engine.model.policy import OPERATOR
 from ..document import Document
 from .formats import IGNORED_KINDS, format_title, is_resource
 from .operator import add_operator_resources
@@ -45,6 +46,7 @@ def add_resources(declared: EntryCollector, secrets: Secrets, prefix: str, docum
         prefix: The start of all paths in the file.
         documents: The file's documents.
     """
+    declared.formats[prefix] = OPERATOR
     resources: list[Document] = []
     for document in documents:
         resources += _unpack_list(declared, document)

@@ -62,6 +62,8 @@ def find_inheritance(desired: DesiredState, sides: Sides) -> Iterator[tuple[Stat
                 sources.setdefault(oid, other.source)
         for oid, source in sources.items():
             status = _get_status(entry, member, oid, sides.before.roles.memberships)
+            if desired.is_in_pgroles_file(source):
+                status = Status.ACCEPTED  # There, the key only sets an attribute or an option.
             verb = "would inherit" if status is Status.NEW else "inherits"
             fact = f'role "{name}" {verb} from "{after.ref(oid).name}"'
             if oid != group:

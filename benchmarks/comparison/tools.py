@@ -102,7 +102,8 @@ def _write_commands(
     write_yaml(cluster.work / "access.yml", scenario.build_manifest())
     options: dict[str, Any] = {"login_db": DATABASE, "manifest": ["access.yml"]}
     if scenario.databases:
-        options = {"databases": {database: ["access.yml"] for database in scenario.database_names}}
+        # A task with a single exact name would take the same path as one with login_db.
+        options = {"databases": {f"{DATABASE}*": ["access.yml"]}}
     play = write_play(cluster.work / "site.yml", [{RECONCILE: options}])
     commands = {COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play}}
     if not scenario.databases:

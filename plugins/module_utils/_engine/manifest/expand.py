@@ -86,6 +86,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         exported_names=frozenset(declared.exported_names),
         line_numbers=declared.report.lines,
         reasons=declared.reasons,
+        formats=declared.formats,
         warnings=(*declared.warnings, *warnings),
     )
 

@@ -59,8 +59,8 @@ def _write_explanations(roles: Sequence[str], path: Path) -> None:
     build_overview = overview.build_overview
 
     def write_and_build(state: Any, access: Any, decision: Any, lookups: Any, initial: Any) -> Any:
-        explanations = explain_access(roles, None, access.before.state, decision, lookups)
-        items = build_items(explanations, brief=False)
+        explanations = explain_access(roles, None, access.before.state, decision, lookups).explanations
+        items = list(build_items(explanations, brief=False))
         for item, explanation in zip(items, explanations, strict=True):
             item["plan"] = explanation.held.plan
         path.write_text(json.dumps(items), encoding="utf-8")

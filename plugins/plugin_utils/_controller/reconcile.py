@@ -105,7 +105,7 @@ class ReconcileController(ControllerTask):
         bugs = []
         for report in output.reports:
             name = self._name_files(report.database, directory)
-            written = write_reports(directory.path, name, report.content, self.invocation.host)
+            written = write_reports(directory.path, name, report.unpack(), self.invocation.host)
             for warning in written.warnings:
                 self._warn_in(result, warning, report.address)
             bugs += written.bugs

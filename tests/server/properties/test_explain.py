@@ -321,7 +321,9 @@ def explain_here(connection: psycopg.Connection[Any], table: str) -> list[dict[s
     inspection = inspect_policy(connection, Policy(), Options())
     decision = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
     everything = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
-    return list(build_items(explain_access(None, [table], everything, decision, inspection.lookups), brief=False))
+    return list(
+        build_items(explain_access(None, [table], everything, decision, inspection.lookups).explanations, brief=False)
+    )
 
 
 def try_statement(connection: psycopg.Connection[Any], role: str, statement: str) -> str:

@@ -29,6 +29,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.build import build_report
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import ReportData
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 #: Hostile names: markup, quotes, a direction override, symbols, and the maximum length.
@@ -86,7 +87,7 @@ def report_of(
         for schema in state.schemas.values()
         if schema.name in ("pg_catalog", "information_schema")
     }
-    report: dict[str, Any] = build_report(
+    content = build_report(
         run,
         policy,
         build_overview(state, access, outcome, Lookups(), initial),
@@ -96,6 +97,7 @@ def report_of(
         leaks=leaks,
         summary_rows=rows,
     )
+    report: dict[str, Any] = ReportData.pack(name, "", content).unpack()
     report["access"]["database"] = name
     return report
 

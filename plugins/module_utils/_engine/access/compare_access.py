@@ -62,18 +62,30 @@ def compare_access(before: EffectiveAccess, after: EffectiveAccess) -> list[Acce
     changes = list(compare_roles(before, after, regrouped))
     for key in sorted(before.objects.keys() | after.objects.keys(), key=str):
         same_schema_access = key.schema is None or key.schema in unchanged_schemas
+        # A plan with a statement for each table has thousands of pairs that differ only in their objects.
+        by_rules: dict[object, list[AccessChange]] = {}
         for pair in pair_groups(before, after, key):
             if same_schema_access and _is_pair_unchanged(pair, regrouped):
                 continue
-            owner = pair.after.group.owner if pair.after.group else 0
-            transferred = bool(pair.before.group and pair.before.group.owner != owner)
-            for change in _compare_privileges(before, after, pair):
-                change = change._replace(owner=owner, transferred=transferred)
-                changes.extend(_split_by_policy(after, change, pair.after))
-            changes.extend(change._replace(owner=owner) for change in _compare_grant_options(before, after, pair))
-            changes.extend(_compare_row_visibility(before, after, pair))
+            rules = pair.rules
+            if rules not in by_rules:
+                by_rules[rules] = list(_compare_pair(before, after, pair))
+            if found := by_rules[rules]:
+                names = pair.list_names()
+                changes += [change._replace(object_count=len(names), names=names) for change in found]
     changes.extend(compare_defaults(before, after, regrouped, unchanged_schemas))
     return changes
+
+
+def _compare_pair(before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair) -> Iterator[AccessChange]:
+    """Yield the changes on a pair's objects, without their names. They depend only on its key and its ``rules``."""
+    owner = pair.after.group.owner if pair.after.group else 0
+    transferred = bool(pair.before.group and pair.before.group.owner != owner)
+    for change in _compare_privileges(before, after, pair):
+        yield from _split_by_policy(after, change._replace(owner=owner, transferred=transferred), pair.after)
+    for change in _compare_grant_options(before, after, pair):
+        yield change._replace(owner=owner)
+    yield from _compare_row_visibility(before, after, pair)
 
 
 def _is_pair_unchanged(pair: GroupPair, regrouped: RoleSet) -> bool:
@@ -126,7 +138,7 @@ def _compare_privileges(before: EffectiveAccess, after: EffectiveAccess, pair: G
         collector.add(
             privilege, users, ignored, table_users, column_users=column_users, indirect=indirect, by_name=by_name
         )
-    return collector.list_changes(key, pair.list_names(), pair.object_count)
+    return collector.list_changes(key)
 
 
 def _list_effective_privileges(key: GroupKey) -> list[str]:
@@ -261,7 +273,7 @@ def _compare_grant_options(before: EffectiveAccess, after: EffectiveAccess, pair
         has_option = after.roles.find_users(new_options.get(privilege, 0))
         users = Transition(had_option, has_option)
         collector.add(privilege, users, find_ignored(before, after, users), owners)
-    for change in collector.list_changes(pair.key, pair.list_names(), pair.object_count):
+    for change in collector.list_changes(pair.key):
         yield change._replace(grant_option=True)
 
 
@@ -299,8 +311,7 @@ def _compare_row_visibility(before: EffectiveAccess, after: EffectiveAccess, pai
         gaining_rows = keeping & was_hidden & ~is_hidden
         for lost, roles in ((True, losing_rows), (False, gaining_rows)):
             if roles:
-                names = pair.list_names()
-                yield AccessChange(lost, ROW_VISIBILITY, roles, (privilege,), pair.key, pair.object_count, names)
+                yield AccessChange(lost, ROW_VISIBILITY, roles, (privilege,), pair.key, 0, ())
 
 
 def _split_by_policy(after: EffectiveAccess, change: AccessChange, side: Side) -> Iterator[AccessChange]:

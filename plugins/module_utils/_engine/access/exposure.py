@@ -71,6 +71,9 @@ class Exposures:
         def find_exceeded(table: LocatedObject, owner: RoleSet) -> RoleSet:
             return self._find_exceeded(table, owner, privilege)
 
+        # Other views only pass on what these expose, and there can be thousands of them.
+        if not any(exposed.values()) and not self._has_exposing_view(privilege, restricted):
+            return {}
         return self._add_views(privilege, restricted, exposed, find_exceeded, lambda _view, _source: True)
 
     def find_around_column(
@@ -141,6 +144,16 @@ class Exposures:
         return bool(view.group.owner & self.lookup.find_permitted(IMMEDIATE, source, privilege))
 
     # ---- row security
+
+    def _has_exposing_view(self, privilege: str, restricted: Mapping[int, Exposure]) -> bool:
+        """Return whether there is a materialized view, or a view whose owner may get more rows than other roles."""
+        if privilege == "SELECT" and any(each.key.kind == "materialized_view" for each in self._relations.values()):
+            return True
+        for oid in restricted.keys() & self._relations.keys():
+            for owner in {view.group.owner for view in self._list_readers(oid)}:
+                if sum(restricted[oid].values()) & self._find_exceeded(self._relations[oid], owner, privilege):
+                    return True
+        return False
 
     def _list_policies(self, table: LocatedObject, privilege: str) -> Iterator[tuple[RowPolicy, RoleSet, bool]]:
         """Yield a table's policies for a privilege, each with its roles and whether it accepts every row."""

@@ -139,7 +139,7 @@ class Grants:
         self.predefined = self._find_predefined_holders()
         self.objects: dict[GroupKey, list[AccessGroup]] = defaultdict(list)
         self.schemas: dict[str, AccessGroup] = {}
-        self._decoded_acls: dict[tuple[str, str | None, int], _DecodedAcl] = {}
+        self._decoded_acls: dict[tuple[str, bool, int], _DecodedAcl] = {}
         self._indexes: dict[GroupKey, Mapping[int, AccessGroup]] = {}
         self._columns: dict[GroupKey, dict[int, tuple[AccessGroup, ...]]] | None = None
         for group in (*list_shared_groups(state), *state.groups):
@@ -223,7 +223,7 @@ class Grants:
 
     def _decode_acl(self, kind: str, acl: Acl, column: str | None = None) -> _DecodedAcl:
         # Groups in different schemas often share one ACL.
-        key = (kind, column, id(acl))
+        key = (kind, bool(column), id(acl))
         if key in self._decoded_acls:
             return self._decoded_acls[key]
         holders: dict[str, RoleSet] = {}

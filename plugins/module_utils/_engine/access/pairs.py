@@ -15,6 +15,7 @@ from typing import NamedTuple
 from ..model.snapshot import Object
 from .effective import EffectiveAccess
 from .grants import AccessGroup, GroupKey
+from .role_sets import to_key
 
 
 class Side(NamedTuple):
@@ -55,11 +56,13 @@ class GroupPair:
     objects: list[Object] = field(default_factory=list)
 
     @property
-    def object_count(self) -> int:
-        """The number of objects."""
-        if self.objects or self.before.group is None:
-            return len(self.objects)
-        return self.before.group.members.count
+    def rules(self) -> tuple[object, ...]:
+        """A hashable value. Pairs under one key for which it is equal have the same changes in access."""
+        return self._describe(self.before), self._describe(self.after)
+
+    def _describe(self, side: Side) -> tuple[object, ...]:
+        columns = frozenset(map(_get_rules, side.columns))
+        return _get_rules(side.group), _get_rules(side.table), columns, len(side.columns) == self.column_count
 
     def list_names(self) -> tuple[str, ...]:
         """Return the names of the objects, without their schema."""
@@ -67,6 +70,11 @@ class GroupPair:
         if not objects and self.before.group is not None:
             objects = self.before.group.members.objects()
         return tuple(item.label for item in objects)
+
+
+def _get_rules(group: AccessGroup | None) -> object:
+    # Groups that share an ``Acl`` share its holders, and its grant options with them.
+    return group and (to_key(group.owner), id(group.holders), group.conditions)
 
 
 def pair_groups(before: EffectiveAccess, after: EffectiveAccess, key: GroupKey) -> Iterable[GroupPair]:

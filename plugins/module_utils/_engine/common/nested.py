@@ -34,14 +34,14 @@ def iter_scalars(value: Any, keys: bool = False) -> Iterator[Any]:
     pending = [value]
     while pending:
         item = pending.pop()
-        if isinstance(item, Mapping):
+        if item is None or isinstance(item, (str, int, float)):
+            yield item
+        elif isinstance(item, (list, tuple, set, frozenset)):
+            pending.extend(item)
+        elif isinstance(item, Mapping):  # This test is the slowest.
             if keys:
                 pending.extend(item)
             pending.extend(item.values())
-        elif isinstance(item, (list, tuple, set, frozenset)):
-            pending.extend(item)
-        elif item is None or isinstance(item, (str, int, float)):
-            yield item
 
 
 def iter_leaves(value: Any, keys: bool = False) -> Iterator[str]:

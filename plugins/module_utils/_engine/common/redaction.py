@@ -60,7 +60,7 @@ class Redactor:
         """Mask the leaked secrets in a result's keys and values. There is no warning, which would confirm a guess."""
         if not self.has_secrets:
             return result
-        leaked = self._find_leaks("\0".join(iter_leaves(result, keys=True)))
+        leaked = self._find_leaks("\0".join(set(iter_leaves(result, keys=True))))
         if not leaked:
             return result
         masked: dict[str, Any] = self._secrets.mask_all(result, leaked)

@@ -4,12 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Merge privileges on individual objects into a sorted list of explanations."""
+"""Merge privileges on individual objects into explanations, and sort those."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..common.privileges import KINDS, is_system_schema
@@ -37,30 +37,16 @@ class ExplanationCollector:
         """Add a privilege on all objects of its kind."""
         self._objects[held].append(_ANY_OBJECT)
 
-    def list_explanations(self, roles: Sequence[str], examined: Iterable[ComparedObjects]) -> list[Explanation]:
-        """Return the explanations, ordered by role, kind, schema, objects and privilege.
-
-        Args:
-            roles: The names of the roles, in the order of the result.
-            examined: All examined objects, to recognize privileges that cover a whole schema.
-        """
-        counts: Counter[tuple[str, str | None]] = Counter()
-        for compared in examined:
-            # Only some of the objects in system schemas are examined.
-            if compared.schema is not None and not is_system_schema(compared.schema):
-                counts[compared.kind, compared.schema] += len(compared.objects)
-
+    def list_explanations(self, counts: Mapping[tuple[str, str | None], int]) -> list[Explanation]:
+        """Return the explanations. ``counts`` comes from ``count_objects``, and tells which cover a whole schema."""
         explanations = []
         for (held, objects), columns in self._merge_columns().items():
             held = held._replace(column=None)
             if objects == (_ANY_OBJECT,):
                 explanations.append(Explanation(held, (), whole=True))
                 continue
-            whole = not columns and 1 < len(objects) == counts[held.kind, held.schema]
+            whole = not columns and 1 < len(objects) == counts.get((held.kind, held.schema))
             explanations.append(Explanation(held, objects, tuple(sorted(columns)), whole))
-
-        role_order = {name: position for position, name in enumerate(roles)}
-        explanations.sort(key=lambda item: (role_order[item.held.role], _get_sort_key(item)))
         return explanations
 
     def _merge_columns(self) -> dict[tuple[HeldPrivilege, tuple[Object, ...]], set[str]]:
@@ -76,11 +62,30 @@ class ExplanationCollector:
         return columns
 
 
-def _get_sort_key(explanation: Explanation) -> tuple[Any, ...]:
+def count_objects(examined: Iterable[ComparedObjects]) -> Mapping[tuple[str, str | None], int]:
+    """Return the number of objects by kind and schema, except for system schemas, which are examined only in part."""
+    counts: Counter[tuple[str, str | None]] = Counter()
+    for compared in examined:
+        if compared.schema is not None and not is_system_schema(compared.schema):
+            counts[compared.kind, compared.schema] += len(compared.objects)
+    return counts
+
+
+def sort_explanations(explanations: Iterable[Explanation]) -> list[Explanation]:
+    """Return the explanations of one role, ordered by kind, schema, objects and privilege."""
+    return sorted(explanations, key=lambda item: (get_sort_key(item), get_tiebreaker(item.held)))
+
+
+def get_sort_key(explanation: Explanation) -> tuple[Any, ...]:
+    """Return the part of the order of ``sort_explanations`` that is the same for every role."""
     held = explanation.held
     labels = [item.label for item in explanation.objects]
-    tiebreaker = [str(value or "") for value in held]
-    return _KIND_ORDER[held.kind], held.schema or "", labels, explanation.columns, _rank_privilege(held), tiebreaker
+    return _KIND_ORDER[held.kind], held.schema or "", labels, explanation.columns, _rank_privilege(held)
+
+
+def get_tiebreaker(held: HeldPrivilege) -> list[str]:
+    """Return the order of explanations whose ``get_sort_key`` is equal."""
+    return [str(value or "") for value in held]
 
 
 def _rank_privilege(held: HeldPrivilege) -> int:

@@ -11,12 +11,14 @@ Equivalent objects are compared once, so this takes about 0.1 s for 10,000 table
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from ..common.grouping import select
 from ..common.privileges import SHARED_KINDS, is_system_schema
-from ..model.changes import CreateSchema, Plan, Revoke
+from ..model.acl_lookup import list_shared_groups
+from ..model.changes import AlterOwner, CreateSchema, Grant, Plan, Revoke
 from ..model.prediction.acls import (
     AclChange,
     AclProjector,
@@ -27,7 +29,7 @@ from ..model.prediction.acls import (
     order_as_statements,
 )
 from ..model.prediction.retirements import RetiringRoles
-from ..model.snapshot import Object, Snapshot
+from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..planner.decision import Decision
 
 #: Only superusers have these privileges on system catalogs, regardless of ACLs (pg_class_aclmask in aclchk.c).
@@ -78,8 +80,9 @@ def compare_objects(before: Snapshot, decision: Decision) -> list[ComparedObject
     comparer = _Comparer(decision)
     changes = [change for change in order_as_statements(decision.plan.changes) if affects_connected_database(change)]
     omitted = [item.revoke for item in comparer.omitted_revokes]
+    groups = _select_groups(before, [*changes, *omitted])
     compared = []
-    for equivalent in group_equivalent_objects(before, [*changes, *omitted], unchanged=True):
+    for equivalent in group_equivalent_objects(before, [*changes, *omitted], groups=groups, unchanged=True):
         if equivalent.changes or equivalent.group.acl.explicit or not is_system_schema(equivalent.schema or ""):
             compared.append(comparer.compare(equivalent))
 
@@ -88,6 +91,34 @@ def compare_objects(before: Snapshot, decision: Decision) -> list[ComparedObject
         for schema in equivalent.objects:
             compared.append(replace(schemas, old_owner=None, before={}, objects=[schema]))
     return compared
+
+
+def separate_acls(objects: Iterable[ComparedObjects]) -> Iterator[tuple[ComparedObjects, str | None]]:
+    """Yield each ACL with its column, for all the objects that are equivalent as far as that ACL is concerned.
+
+    Tables with different column grants still share the ACL of the table itself, and those of some columns.
+    """
+    merged: dict[object, tuple[ComparedObjects, str | None]] = {}
+    for compared in objects:
+        # The status of a privilege on a schema can depend on its name.
+        location = compared.kind, compared.schema or id(compared), compared.extension
+        changes = tuple(map(id, (*compared.changes, *compared.omitted_revokes)))
+        for column in compared.before.keys() | compared.after.keys():
+            before, after = (tuple(side.get(column, {}).items()) for side in (compared.before, compared.after))
+            key = location, column, compared.old_owner, compared.new_owner, before, after, changes
+            if key not in merged:
+                merged[key] = replace(compared, objects=[]), column
+            merged[key][0].objects.extend(compared.objects)
+    yield from merged.values()
+
+
+def _select_groups(state: Snapshot, changes: Sequence[AclChange]) -> list[ObjectGroup]:
+    """Return the groups, except for the built-in objects without an ACL or a change, to avoid decoding their names."""
+    changed = {change.target.schema for change in changes if isinstance(change, (Grant, Revoke))}
+    changed.update(change.schema for change in select(changes, AlterOwner))
+    ignored = {oid for oid, each in state.schemas.items() if is_system_schema(each.name) and each.name not in changed}
+    groups = [group for group in state.groups if group.acl.explicit or group.schema not in ignored]
+    return [*list_shared_groups(state), *groups]
 
 
 def _find_created_schemas(decision: Decision, changes: Sequence[AclChange]) -> Iterator[EquivalentObjects]:

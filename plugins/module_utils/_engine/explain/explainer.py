@@ -12,7 +12,6 @@ predefined roles. As in PostgreSQL, an owner's ordinary privileges are its entri
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -27,8 +26,8 @@ from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declaration
 from .chains import OPTIONS, ChainFinder, Edge, compare_chains, get_last_edge, list_edges
-from .collector import ExplanationCollector
-from .compared_objects import ComparedObjects
+from .collector import ExplanationCollector, count_objects, sort_explanations
+from .compared_objects import ComparedObjects, separate_acls
 from .model import (
     BY_PUBLIC,
     DIRECT,
@@ -51,12 +50,23 @@ from .model import (
 from .reasons import Reason, ReasonFinder
 
 
-class _Subject(NamedTuple):
-    """A role to explain, with its chain to each role whose privileges it has before and after the plan."""
+class Route(NamedTuple):
+    """A role's chains to one role whose privileges it has. A chain is None on a side of the plan that lacks it."""
 
     role: ComparedRole
-    before: Mapping[int, MembershipChain]
-    after: Mapping[int, MembershipChain]
+    holder: int
+    before: MembershipChain | None
+    after: MembershipChain | None
+
+
+class SharedAccess(NamedTuple):
+    """One holder's privileges on objects, and the routes on which they have the same status.
+
+    The explanations are those of the first route. ``Explainer.follow`` adapts them to the others.
+    """
+
+    routes: Sequence[Route]
+    explanations: Sequence[Explanation]
 
 
 class _Path(NamedTuple):
@@ -71,21 +81,8 @@ class _Path(NamedTuple):
         return list_edges(self.role.before, self.chain)
 
 
-class _SubjectIndex:
-    """Finds the subjects that have a holder's privileges, so that no object is examined once for every role."""
-
-    def __init__(self, subjects: Sequence[_Subject]) -> None:
-        self._subjects = subjects
-        self._positions: dict[int | None, list[int]] = defaultdict(list)
-        for position, subject in enumerate(subjects):
-            for holder in subject.before.keys() | subject.after.keys():
-                self._positions[holder].append(position)
-
-    def find(self, holders: Iterable[int | None]) -> list[_Subject]:
-        positions: set[int] = set()
-        for holder in holders:
-            positions.update(self._positions.get(holder, ()))
-        return [self._subjects[position] for position in sorted(positions)]
+#: Routes by their holder, each with the collector of its privileges.
+_RouteIndex = Mapping[int, Sequence[tuple[Route, ExplanationCollector]]]
 
 
 def compare_roles(names: Iterable[str], before: Snapshot, decision: Decision) -> list[ComparedRole]:
@@ -124,23 +121,54 @@ class Explainer:
         for role in (*decision.after.roles.values(), *before.roles.values()):
             self._names[role.oid] = role.name
 
-    def explain(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[Explanation]:
-        """Return the memberships of roles and their privileges on objects, including those of groups and PUBLIC."""
-        subjects = []
-        for role in roles:
-            before = self._old_chains.find_holders(role.before)
-            after = self._new_chains.find_holders(role.after)
-            subjects.append(_Subject(role, before, after))
-
+    def explain_role(self, role: ComparedRole) -> list[Explanation]:
+        """Return a role's memberships, and its access as a superuser or through predefined roles, unsorted."""
         collector = ExplanationCollector()
-        for subject in subjects:
-            self._add_memberships(collector, subject.role)
-        return self._explain(collector, subjects, objects)
+        self._add_memberships(collector, role)
+        self._add_superuser(collector, role)
+        for route in self._find_routes(role):
+            self._add_predefined(collector, route)
+        return collector.list_explanations({})
+
+    def explain_objects(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[SharedAccess]:
+        """Return the privileges of roles on objects, including those of groups and PUBLIC, unsorted.
+
+        A group's privileges are explained once, and not for each of its members.
+        """
+        equivalent = group_by((route for role in roles for route in self._find_routes(role)), self._classify).values()
+        collectors = [(routes[0], ExplanationCollector()) for routes in equivalent]
+        self._add_objects(collectors, objects)
+        counts = count_objects(objects)
+        return [
+            SharedAccess(routes, collector.list_explanations(counts))
+            for routes, (_first, collector) in zip(equivalent, collectors)
+        ]
+
+    def follow(self, route: Route, explanation: Explanation) -> Explanation:
+        """Return an explanation of a ``SharedAccess`` as it applies to one of its routes."""
+        held = explanation.held
+        chain = (route.before if held.plan == LOST else route.after) or MembershipChain()
+        source = _get_grant_source(chain) if held.source in (DIRECT, GROUP) else held.source
+        via = self._list_names(chain)
+        held = held._replace(role=route.role.name, source=source, via=via, set_role=self._get_set_role(chain))
+        return explanation._replace(held=held)
 
     def explain_direct(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[Explanation]:
-        """Return the privileges that roles hold directly, and their access as superusers."""
-        subjects = [_Subject(role, _only_self(role.before), _only_self(role.after)) for role in roles]
-        return self._explain(ExplanationCollector(), subjects, objects)
+        """Return the privileges that roles hold directly, and their access as superusers, in the order of ``roles``."""
+        collectors = {role: ExplanationCollector() for role in roles}
+        routes = []
+        for role, collector in collectors.items():
+            self._add_superuser(collector, role)
+            for route in _pair_chains(role, _only_self(role.before), _only_self(role.after)):
+                self._add_predefined(collector, route)
+                routes.append((route, collector))
+        self._add_objects(routes, objects)
+
+        counts = count_objects(objects)
+        explanations = []
+        for collector in collectors.values():
+            explanations += sort_explanations(collector.list_explanations(counts))
+        return explanations
 
     def list_membership_options(self, role: ComparedRole) -> Iterator[MembershipOption]:
         """Yield each option of a role's direct memberships, ordered by the name of the group."""
@@ -160,21 +188,31 @@ class Explainer:
                 name = self._get_name(group)
                 yield MembershipOption(name, role.name, option, reason.status, reason.entry, plan, reason.until)
 
-    def _explain(
-        self, collector: ExplanationCollector, subjects: Sequence[_Subject], objects: Sequence[ComparedObjects]
-    ) -> list[Explanation]:
-        for subject in subjects:
-            self._add_superuser(collector, subject.role)
-            self._add_predefined(collector, subject)
+    def _find_routes(self, role: ComparedRole) -> list[Route]:
+        return _pair_chains(role, self._old_chains.find_holders(role.before), self._new_chains.find_holders(role.after))
 
-        index = _SubjectIndex(subjects)
+    def _classify(self, route: Route) -> tuple[object, ...]:
+        """Return all that the plan's effect on a holder's privileges and their status depend on."""
+        before = after = None
+        if route.before is not None:
+            edges = list_edges(route.role.before, route.before)
+            before = route.before.set_role is None, self.reasons.explain_broken_chain(edges)
+        if route.after is not None:
+            edges = list_edges(route.role.before, route.after)
+            after = route.after.set_role is None, self.reasons.explain_pending_loss(edges)
+        return route.holder, before, after
+
+    def _add_objects(
+        self, routes: Iterable[tuple[Route, ExplanationCollector]], objects: Sequence[ComparedObjects]
+    ) -> None:
+        index = group_by(routes, lambda pair: pair[0].holder)
         for compared in objects:
-            for subject in index.find((compared.old_owner, compared.new_owner)):
-                self._add_ownership(collector, compared, subject)
-            columns = compared.before.keys() | compared.after.keys()
-            for column in sorted(columns, key=lambda name: name or ""):
-                self._add_acl(collector, compared, column, index)
-        return collector.list_explanations([subject.role.name for subject in subjects], objects)
+            for owner in {compared.old_owner, compared.new_owner}:
+                if owner is not None:
+                    for route, collector in index.get(owner, ()):
+                        self._add_ownership(collector, compared, route)
+        for compared, column in separate_acls(objects):
+            self._add_acl(compared, column, index)
 
     # ---- access that no ACL records
 
@@ -196,12 +234,13 @@ class Explainer:
                 # The group at the end of the chain is the object.
                 collector.add(held._replace(via=held.via[:-1]), [Object(group, self._get_name(group))])
 
-    def _add_predefined(self, collector: ExplanationCollector, subject: _Subject) -> None:
-        for oid, privileges in self._predefined.items():
-            for path in _compare_paths(subject.role, subject.before.get(oid), subject.after.get(oid)):
-                reason = self._explain_chain(path)
-                for _oid, kind, privilege in privileges:
-                    collector.add_global(self._describe(path, GroupKey(kind), privilege, PREDEFINED, reason))
+    def _add_predefined(self, collector: ExplanationCollector, route: Route) -> None:
+        if route.holder not in self._predefined:
+            return
+        for path in _compare_paths(route.role, route.before, route.after):
+            reason = self._explain_chain(path)
+            for _oid, kind, privilege in self._predefined[route.holder]:
+                collector.add_global(self._describe(path, GroupKey(kind), privilege, PREDEFINED, reason))
 
     def _explain_chain(self, path: _Path) -> Reason:
         if path.plan == LOST:
@@ -214,17 +253,11 @@ class Explainer:
             return reason
         return self.reasons.explain_pending_loss(path.old_edges) or reason
 
-    def _add_ownership(self, collector: ExplanationCollector, compared: ComparedObjects, subject: _Subject) -> None:
-        before = None if compared.old_owner is None else subject.before.get(compared.old_owner)
-        after = None if compared.new_owner is None else subject.after.get(compared.new_owner)
-        if compared.old_owner == compared.new_owner:
-            paths = _compare_paths(subject.role, before, after)
-        else:
-            # A member of both owners loses one ownership and gains another.
-            paths = _compare_paths(subject.role, before, None) + _compare_paths(subject.role, None, after)
-
+    def _add_ownership(self, collector: ExplanationCollector, compared: ComparedObjects, route: Route) -> None:
+        before = route.before if route.holder == compared.old_owner else None
+        after = route.after if route.holder == compared.new_owner else None
         key = GroupKey(compared.kind, compared.schema)
-        for path in paths:
+        for path in _compare_paths(route.role, before, after):
             if path.plan == LOST:
                 reason = self.reasons.explain_lost_ownership(compared, path.old_edges)
             else:
@@ -233,24 +266,19 @@ class Explainer:
 
     # ---- ACL entries
 
-    def _add_acl(
-        self, collector: ExplanationCollector, compared: ComparedObjects, column: str | None, index: _SubjectIndex
-    ) -> None:
+    def _add_acl(self, compared: ComparedObjects, column: str | None, index: _RouteIndex) -> None:
         old_entries = compared.before.get(column, {})
         new_entries = compared.after.get(column, {})
-        by_grantee: dict[int, list[Entry]] = defaultdict(list)
-        for entry in sorted(old_entries.keys() | new_entries.keys()):
-            by_grantee[entry.grantee].append(entry)
-        subjects = index.find(by_grantee)
-        if not subjects:
+        entries = [entry for entry in old_entries.keys() | new_entries.keys() if entry.grantee in index]
+        if not entries:
             return
 
         for objects, declared in self.reasons.split_by_entries(compared, column):
-            for subject in subjects:
-                for entry in _list_reachable_entries(subject, by_grantee):
-                    before = subject.before.get(entry.grantee) if entry in old_entries else None
-                    after = subject.after.get(entry.grantee) if entry in new_entries else None
-                    for path in _compare_paths(subject.role, before, after):
+            for entry in entries:
+                for route, collector in index[entry.grantee]:
+                    before = route.before if entry in old_entries else None
+                    after = route.after if entry in new_entries else None
+                    for path in _compare_paths(route.role, before, after):
                         collector.add(self._describe_entry(path, entry, compared, column, declared), objects)
 
     def _describe_entry(
@@ -271,24 +299,31 @@ class Explainer:
             grant_option = True
         elif entry.grantee == PUBLIC_OID:
             source = BY_PUBLIC
-        elif path.chain.path:
-            source = GROUP
         else:
-            source = DIRECT
-        held = self._describe(path, GroupKey(compared.kind, compared.schema, column), entry.privilege, source, reason)
-        return held._replace(grant_option=grant_option, grantor=self._get_name(entry.grantor))
+            source = _get_grant_source(path.chain)
+        key = GroupKey(compared.kind, compared.schema, column)
+        return self._describe(path, key, entry.privilege, source, reason, self._get_name(entry.grantor), grant_option)
 
     # ---- names
 
-    def _describe(self, path: _Path, key: GroupKey, privilege: str, source: str, reason: Reason) -> HeldPrivilege:
+    def _describe(
+        self,
+        path: _Path,
+        key: GroupKey,
+        privilege: str,
+        source: str,
+        reason: Reason,
+        grantor: str | None = None,
+        grant_option: bool = False,
+    ) -> HeldPrivilege:
         return HeldPrivilege(
             role=path.role.name,
             kind=key.kind,
             schema=key.schema,
             column=key.column,
             privilege=privilege,
-            grant_option=False,
-            grantor=None,
+            grant_option=grant_option,
+            grantor=grantor,
             source=source,
             via=self._list_names(path.chain),
             set_role=self._get_set_role(path.chain),
@@ -321,8 +356,11 @@ def _compare_paths(role: ComparedRole, before: MembershipChain | None, after: Me
     return [_Path(role, chain, plan) for chain, plan in compare_chains(before, after)]
 
 
-def _list_reachable_entries(subject: _Subject, by_grantee: Mapping[int, Sequence[Entry]]) -> Iterator[Entry]:
-    """Yield the ACL entries of the grantees whose privileges a role has on either side of the plan."""
-    grantees = (by_grantee.keys() & subject.before.keys()) | (by_grantee.keys() & subject.after.keys())
-    for grantee in sorted(grantees):
-        yield from by_grantee[grantee]
+def _pair_chains(
+    role: ComparedRole, before: Mapping[int, MembershipChain], after: Mapping[int, MembershipChain]
+) -> list[Route]:
+    return [Route(role, holder, before.get(holder), after.get(holder)) for holder in {**before, **after}]
+
+
+def _get_grant_source(chain: MembershipChain) -> str:
+    return GROUP if chain.path else DIRECT

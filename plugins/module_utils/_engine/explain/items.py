@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ..common.findings import join_names
@@ -17,35 +17,28 @@ from ..model.statement import SHOWN
 from .model import EVERYTHING, Explanation
 
 
-def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
-    """Return the items of ``privileges``. With ``brief``, each item lists only its first few objects."""
-    items = []
+def build_items(explanations: Iterable[Explanation], *, brief: bool) -> Iterator[dict[str, Any]]:
+    """Yield the items of ``privileges``. With ``brief``, each item lists only its first few objects."""
     for explanation in explanations:
         item = _describe_privilege(explanation, brief=brief)
         item["unusable"] = [reason._asdict() for reason in explanation.unusable]
         item["parent_of"] = explanation.child
-        items.append(item)
-    return items
+        yield item
 
 
 def _describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, Any]:
     """Return the keys that describe a privilege and its source. See ``build_items`` for ``brief``."""
     held = explanation.held
-    labels = [item.label for item in explanation.objects]
+    objects = explanation.objects
+    labels = [item.label for item in (objects[:SHOWN] if brief or explanation.whole else objects)]
     name = "*"
     if not explanation.whole and held.kind != EVERYTHING:
-        name = join_names(labels, most=SHOWN)
-
-    listed = labels
-    if explanation.whole:
-        listed = []
-    elif brief:
-        listed = labels[:SHOWN]
+        name = join_names(labels, len(objects), most=SHOWN)
     return {
         "role": held.role,
         "object": describe_object(held.kind, held.schema, name, explanation.columns),
-        "objects": listed,
-        "count": len(labels),
+        "objects": [] if explanation.whole else labels,
+        "count": len(objects),
         "privilege": held.privilege,
         "grant_option": held.grant_option,
         "grantor": held.grantor,

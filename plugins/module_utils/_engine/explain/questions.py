@@ -9,8 +9,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import NamedTuple
 
 from ..access.planned import PlannedAccess
 from ..common.failure import as_failure
@@ -19,10 +22,10 @@ from ..common.privileges import COVERS, PUBLIC, is_predefined
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
+from .answers import Answerer
 from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
 from .model import EVERYTHING, OWNS, Explanation
-from .usability import mark_unusable
 
 #: The privileges on a parent table that reach the rows of its children. INSERT does so only for partitions.
 _INHERITANCE_PRIVILEGES = frozenset({"SELECT", "UPDATE", "DELETE", "TRUNCATE", OWNS})
@@ -31,13 +34,23 @@ _PARTITION_PRIVILEGES = _INHERITANCE_PRIVILEGES | {"INSERT"}
 _TABLE_KINDS = COVERS["table"]
 
 
+class Answer(NamedTuple):
+    """The first explanations that answer a question, and the number of those that follow."""
+
+    explanations: Sequence[Explanation]
+    omitted: int
+
+
 def explain_access(
     role_names: Sequence[str] | None,
     table_names: Sequence[str] | None,
     before: Snapshot,
     decision: Decision,
     lookups: Lookups,
-) -> list[Explanation]:
+    *,
+    is_wanted: Callable[[str], bool] = lambda kind: True,
+    limit: int | None = None,
+) -> Answer:
     """Return the privileges of roles, with their sources and their statuses.
 
     Args:
@@ -46,6 +59,8 @@ def explain_access(
         before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan, which may be empty.
         lookups: The resolved names of the manifest's objects.
+        is_wanted: Without ``table_names``, tells which values of ``HeldPrivilege.kind`` to report.
+        limit: Without ``table_names``, the maximum number of explanations. The others are only counted.
 
     Raises:
         Failure: A role or table does not exist.
@@ -64,21 +79,22 @@ def explain_access(
         role_names = _list_all_roles(decision.prepared)
     roles = compare_roles(role_names, before, decision)
     explainer = Explainer(decision.desired, before, decision, lookups)
-    access = PlannedAccess(before, decision.plan.changes)
+    answerer = Answerer(roles, explainer, PlannedAccess(before, decision.plan.changes))
     if table_names is None:
-        return mark_unusable(explainer.explain(roles, objects), access)
+        wanted = [compared for compared in objects if is_wanted(compared.kind)]
+        found, count = answerer.answer(wanted, partial(_select_kind, is_wanted))
+        first = list(islice(found, limit))
+        return Answer(first, count - len(first))
 
-    explanations = []
+    explanations: list[Explanation] = []
     for name, selected in selections.items():
         # A predefined role has an item for each kind of relation.
         kinds = {EVERYTHING, *(compared.kind for compared in selected)}
-        on_table = [item for item in explainer.explain(roles, selected) if item.held.kind in kinds]
-        explanations += mark_unusable(on_table, access, selected)
+        explanations += answerer.answer(selected, partial(_select_kind, kinds.__contains__), selected)[0]
         for ancestor, privileges in _find_ancestors(before, selected, objects):
-            reaching = _select_reaching(explainer.explain(roles, [ancestor]), ancestor, privileges, name)
-            explanations += mark_unusable(reaching, access)
+            explanations += answerer.answer([ancestor], partial(_select_reaching, ancestor, privileges, name))[0]
     # The items for superusers and predefined roles are the same for every table.
-    return list(dict.fromkeys(explanations))
+    return Answer(list(dict.fromkeys(explanations)), 0)
 
 
 def select_existing_tables(names: Sequence[str], before: Snapshot, decision: Decision) -> list[str]:
@@ -158,12 +174,16 @@ def _find_ancestor_privileges(state: Snapshot, selected: Iterable[ComparedObject
     return privileges
 
 
+def _select_kind(is_wanted: Callable[[str], bool], explanation: Explanation) -> Explanation | None:
+    return explanation if is_wanted(explanation.held.kind) else None
+
+
 def _select_reaching(
-    explanations: Iterable[Explanation], ancestor: ComparedObjects, privileges: frozenset[str], child: str
-) -> Iterator[Explanation]:
-    """Yield the explanations for those privileges on an ancestor that reach the rows of ``child``."""
-    for explanation in explanations:
-        if explanation.held.kind == "table" and explanation.held.privilege in privileges:
-            # Name the ancestor even if a predefined role covers all tables.
-            held = explanation.held._replace(schema=ancestor.schema)
-            yield explanation._replace(held=held, objects=tuple(ancestor.objects), whole=False, child=child)
+    ancestor: ComparedObjects, privileges: frozenset[str], child: str, explanation: Explanation
+) -> Explanation | None:
+    """Return the explanation of a privilege on an ancestor if it reaches the rows of ``child``."""
+    if explanation.held.kind != "table" or explanation.held.privilege not in privileges:
+        return None
+    # Name the ancestor even if a predefined role covers all tables.
+    held = explanation.held._replace(schema=ancestor.schema)
+    return explanation._replace(held=held, objects=tuple(ancestor.objects), whole=False, child=child)

@@ -145,7 +145,7 @@ class ReasonFinder:
             if isinstance(change, Revoke) and _revokes(change, entry, column):
                 return _explain_revoke(change)
 
-        reason = self._explain_broken_chain(edges)
+        reason = self.explain_broken_chain(edges)
         if reason is not None:
             return reason
         retirements = []
@@ -178,7 +178,7 @@ class ReasonFinder:
 
     def explain_lost_ownership(self, compared: ComparedObjects, edges: Iterable[Edge]) -> Reason:
         """Return why a role no longer owns objects, or is no longer a member of their owner through ``edges``."""
-        reason = self._explain_broken_chain(edges)
+        reason = self.explain_broken_chain(edges)
         if reason is not None:
             return reason
         if compared.old_owner is not None and compared.old_owner in self._retirements:
@@ -256,9 +256,9 @@ class ReasonFinder:
 
     def explain_lost_membership(self, edges: Iterable[Edge]) -> Reason:
         """Return why the plan removes the membership chain that consists of ``edges``."""
-        return self._explain_broken_chain(edges) or Reason(MEMBERSHIP)
+        return self.explain_broken_chain(edges) or Reason(MEMBERSHIP)
 
-    def _explain_broken_chain(self, edges: Iterable[Edge]) -> Reason | None:
+    def explain_broken_chain(self, edges: Iterable[Edge]) -> Reason | None:
         """Return the reason if the plan revokes a membership in a chain or drops one of its roles."""
         chain = set(edges)
         removals = [self._removals[edge] for edge in chain if edge in self._removals]

@@ -8,40 +8,77 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from typing import NamedTuple
 
 from ..access.effective import NO_EFFECT, EffectiveAccess
 from ..access.grants import OWNS, AccessGroup, GroupKey
 from ..access.obstacles import Obstacle, measure_impact
-from ..access.planned import PlannedAccess
 from ..access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..model.snapshot import Object
 from .compared_objects import ComparedObjects
-from .model import EVERYTHING, LOST, ROLE, Explanation, HeldPrivilege, Unusable
+from .model import EVERYTHING, ROLE, Explanation, HeldPrivilege, Unusable
 
 
-def mark_unusable(
-    explanations: Iterable[Explanation], access: PlannedAccess, requested: Sequence[ComparedObjects] = ()
-) -> list[Explanation]:
-    """Return the explanations with ``unusable`` set, split where the reasons differ between their objects.
+class _Conditions(NamedTuple):
+    """What decides whether a role can use a privilege on an object.
 
-    Args:
-        explanations: The explanations. Lost privileges are evaluated before the plan, and all others after it.
-        access: The effective access around the plan.
-        requested: The object that the user asked about. Privileges on all objects of a kind are evaluated for it.
+    Attributes:
+        obstacles: The obstacles.
+        unobstructed: The roles that have the privilege and meet none of them.
     """
-    before = _UsabilityChecker(access.before)
-    after = _UsabilityChecker(access.after)
-    marked: list[Explanation] = []
-    for explanation in explanations:
-        checker = before if explanation.held.plan == LOST else after
-        marked.extend(checker.mark(explanation, requested))
-    return marked
+
+    obstacles: tuple[Obstacle, ...] = ()
+    unobstructed: RoleSet = 0
 
 
-class _UsabilityChecker:
+class Usability:
+    """The conditions for using a privilege on the objects of one explanation. They are the same for every role."""
+
+    def __init__(self, checker: UsabilityChecker, explanation: Explanation) -> None:
+        self._checker = checker
+        self._explanation = explanation
+
+    @property
+    def is_uniform(self) -> bool:
+        """Whether no role can have different reasons for different objects."""
+        return len(self._explanation.objects) < 2 or len(self._positions) == 1
+
+    def count_parts(self, held: HeldPrivilege) -> int:
+        """Return the number of explanations that ``mark`` yields for a role's privilege."""
+        return len({self._checker.list_reasons(held, conditions) for conditions in self._positions})
+
+    def mark(self, explanation: Explanation, requested: Sequence[ComparedObjects] = ()) -> Iterator[Explanation]:
+        """Yield an explanation with ``unusable`` set, split where the reasons differ between its objects.
+
+        Args:
+            explanation: The explanation that was passed to the constructor, or the same for another role.
+            requested: The object that the user asked about. Privileges on all objects of a kind are evaluated for it.
+        """
+        held = explanation.held
+        session_reasons = tuple(self._checker.check_session(held))
+        if not explanation.objects:
+            yield explanation._replace(unusable=session_reasons + self._checker.check_requested(held, requested))
+            return
+        by_reasons = group_by(self._positions, lambda conditions: self._checker.list_reasons(held, conditions))
+        for reasons, cases in by_reasons.items():
+            part = explanation._replace(unusable=session_reasons + reasons)
+            if len(by_reasons) > 1:
+                positions = sorted(position for conditions in cases for position in self._positions[conditions])
+                part = part._replace(objects=tuple(part.objects[position] for position in positions), whole=False)
+            yield part
+
+    @cached_property
+    def _positions(self) -> Mapping[_Conditions, Sequence[int]]:
+        held = self._explanation.held
+        conditions = list(self._checker.list_conditions(held, held.schema, self._explanation.objects))
+        return group_by(range(len(conditions)), conditions.__getitem__)
+
+
+class UsabilityChecker:
     """Evaluates privileges on one side of a plan."""
 
     def __init__(self, access: EffectiveAccess) -> None:
@@ -49,18 +86,7 @@ class _UsabilityChecker:
         self._roles = access.roles
         self._connecting = access.find_connecting()
 
-    def mark(self, explanation: Explanation, requested: Sequence[ComparedObjects]) -> Iterator[Explanation]:
-        held = explanation.held
-        session_reasons = tuple(self._check_session(held))
-        if not explanation.objects:
-            yield explanation._replace(unusable=session_reasons + self._check_requested(held, requested))
-            return
-        by_reasons = group_by(explanation.objects, lambda item: self._check_object(held, held.schema, item))
-        whole = explanation.whole and len(by_reasons) == 1
-        for reasons, objects in by_reasons.items():
-            yield explanation._replace(objects=tuple(objects), whole=whole, unusable=session_reasons + reasons)
-
-    def _check_session(self, held: HeldPrivilege) -> Iterator[Unusable]:
+    def check_session(self, held: HeldPrivilege) -> Iterator[Unusable]:
         """Yield the reasons why no session can act as the role."""
         state = self._access.state
         oid = state.role_oid(held.role)
@@ -80,7 +106,7 @@ class _UsabilityChecker:
         if needs_connect and not role & self._connecting:
             yield Unusable("no_connect", f"no CONNECT on database {state.server.database}")
 
-    def _check_requested(self, held: HeldPrivilege, requested: Sequence[ComparedObjects]) -> tuple[Unusable, ...]:
+    def check_requested(self, held: HeldPrivilege, requested: Sequence[ComparedObjects]) -> tuple[Unusable, ...]:
         """Check a privilege on all objects of a kind against the requested object, if there is exactly one."""
         candidates: list[tuple[str | None, Object]] = []
         for compared in requested:
@@ -89,38 +115,52 @@ class _UsabilityChecker:
         if len(candidates) != 1:
             return ()
         schema, item = candidates[0]
-        return self._check_object(held, schema, item)
+        (conditions,) = self.list_conditions(held, schema, [item])
+        return self.list_reasons(held, conditions)
 
-    def _check_object(self, held: HeldPrivilege, schema: str | None, item: Object) -> tuple[Unusable, ...]:
-        """Return the reasons why a statement on an object fails for the role, after any required SET ROLE."""
+    def list_conditions(
+        self, held: HeldPrivilege, schema: str | None, objects: Iterable[Object]
+    ) -> Iterator[_Conditions]:
+        """Yield the conditions for using a privilege on each of some objects."""
         key = GroupKey(held.kind, schema)
-        group = self._access.index(key).get(item.oid)
-        if group is None or schema is None:
-            return ()
+        groups = self._access.index(key)
+        known: dict[object, _Conditions] = {}
+        for item in objects:
+            group = groups.get(item.oid)
+            if group is None or schema is None:
+                yield _Conditions()
+                continue
+            own = self._access.list_obstacles(key.kind, item.oid, held.privilege)
+            identity = id(group), *own
+            if identity not in known:
+                obstacles = (*self._list_group_obstacles(key, group, held.privilege), *own)
+                holders = self._access.find_granted(IMMEDIATE, group, held.privilege)
+                known[identity] = _Conditions(obstacles, holders & ~measure_impact(obstacles).affected)
+            yield known[identity]
+
+    def list_reasons(self, held: HeldPrivilege, conditions: _Conditions) -> tuple[Unusable, ...]:
+        """Return the reasons why a statement on an object fails for the role, after any required SET ROLE."""
         current_user = self._get_bit(held.set_role or held.role)
-        obstacles = list(self._list_obstacles(key, group, item, held.privilege))
         reasons = []
-        for obstacle in obstacles:
+        for obstacle in conditions.obstacles:
             if obstacle.roles & current_user:
                 reasons.append(Unusable(obstacle.code, obstacle.message))
         if not reasons:
             return ()
 
-        holders = self._access.find_granted(IMMEDIATE, group, held.privilege)
-        workaround = self._find_set_role_target(held.role, holders & ~measure_impact(obstacles).affected)
+        workaround = self._find_set_role_target(held.role, conditions.unobstructed)
         if workaround is not None:
             # Without this remark, the role would appear to be locked out.
             reasons.append(Unusable("needs_set_role", f"works after SET ROLE {workaround}"))
         return tuple(dict.fromkeys(reasons))
 
-    def _list_obstacles(self, key: GroupKey, group: AccessGroup, item: Object, privilege: str) -> Iterator[Obstacle]:
+    def _list_group_obstacles(self, key: GroupKey, group: AccessGroup, privilege: str) -> Iterator[Obstacle]:
         message = f"no USAGE on schema {key.schema}"
         if self._access.is_reachable_by_oid(key, group) and privilege != OWNS:
             message += " (indirect use is still possible)"
         yield Obstacle("no_schema_usage", message, ~self._access.find_schema_users(IMMEDIATE, str(key.schema)))
         if privilege in NO_EFFECT.get(key.kind, ()):
             yield Obstacle("no_effect", f"no effect on a {key.kind.replace('_', ' ')}", self._roles.all)
-        yield from self._access.list_obstacles(key.kind, item.oid, privilege)
 
     def _find_set_role_target(self, name: str, unobstructed: RoleSet) -> str | None:
         """Return the name of an unobstructed role to which an obstructed role can SET ROLE, if there is one."""

@@ -15,6 +15,7 @@ from typing import Any, Callable
 from ..common.address import Address
 from ..common.escaping import escape_invisible
 from ..common.findings import WARNING
+from ..common.nested import iter_scalars
 from ..common.secrets import MASK
 from ..common.timestamps import format_timestamp
 from ..explain.overview import AccessOverview
@@ -55,7 +56,7 @@ def build_report(
         has_expired_access: Whether earlier transactions of the task revoke expired access, which ``outcome`` lacks.
 
     Returns:
-        JSON data with these keys:
+        Data for ``ReportData.pack``, with these keys:
 
         - ``access``: the content of the HTML report.
         - ``review``: the rows of the review, with the line numbers and last days of their entries.
@@ -95,7 +96,7 @@ def build_report(
     }
     if backlog:
         report["backlog"] = build_backlog_manifest(backlog, make_schema_check(current))
-    return {key: _mask(value, leaks) for key, value in report.items()}
+    return _mask(report, leaks)
 
 
 def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
@@ -115,12 +116,21 @@ def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, 
     }
 
 
-def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
-    """Return a copy as plain JSON data, in which every string that contains a secret is masked."""
-    if isinstance(value, str):
-        return MASK if leaks(value) else value
-    if isinstance(value, (list, tuple)):
-        return [_mask(item, leaks) for item in value]
-    if isinstance(value, Mapping):
-        return {_mask(key, leaks): _mask(item, leaks) for key, item in value.items()}
-    return value
+def _mask(report: dict[str, Any], leaks: Callable[[str], bool]) -> dict[str, Any]:
+    """Return the report with every string masked that contains a secret."""
+    texts = {each for each in iter_scalars(list(report.values()), keys=True) if isinstance(each, str)}
+    # A search takes time for each secret, so the strings are examined one by one only if there is a leak.
+    if not leaks("\0".join(texts)):
+        return report
+    leaking = set(filter(leaks, texts))
+
+    def mask(value: Any) -> Any:
+        if isinstance(value, str):
+            return MASK if value in leaking else value
+        if isinstance(value, (list, tuple)):
+            return list(map(mask, value))
+        if isinstance(value, Mapping):
+            return {mask(key): mask(item) for key, item in value.items()}
+        return value
+
+    return {key: mask(value) for key, value in report.items()}

@@ -8,10 +8,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from ..common.failure import MAX_RESULT_SIZE
 from ..common.findings import Finding
 from ..db.database import Database
 from ..explain.model import PENDING, Explanation
@@ -32,6 +33,9 @@ from ..reconcile.inspect.objects import Inspection
 from ..reconcile.progress import Progress
 from ..store.store import Store
 
+#: More privileges than this never fit in a result, because the keys of an item alone take 200 characters.
+_MAX_PRIVILEGES = MAX_RESULT_SIZE // 200
+
 
 @dataclass(frozen=True)
 class CurrentAccess:
@@ -40,13 +44,15 @@ class CurrentAccess:
     Attributes:
         snapshot: The roles, and the objects of all schemas.
         records: The state store's records. They are empty if it cannot be read.
-        privileges: The selected privileges and memberships.
+        privileges: The selected privileges and memberships, or at least as many as a result can hold.
+        omitted: The number of those that ``privileges`` lacks.
         tables: The selected tables that exist.
     """
 
     snapshot: Snapshot
     records: Records
     privileges: Sequence[Explanation]
+    omitted: int
     tables: Sequence[str]
 
 
@@ -69,6 +75,7 @@ def read_current_access(
     tables: Sequence[str] | None,
     *,
     missing_ok: bool = False,
+    is_wanted: Callable[[str], bool] = lambda kind: True,
 ) -> CurrentAccess:
     """Read the selected privileges in one read-only transaction.
 
@@ -80,6 +87,7 @@ def read_current_access(
         roles: The roles to report, or None for all.
         tables: The tables to report, or None for all objects.
         missing_ok: Whether to skip the tables that do not exist.
+        is_wanted: Without ``tables``, tells which kinds of objects to report.
 
     Raises:
         Failure: The catalog could not be read, or a selected role or table does not exist.
@@ -97,8 +105,10 @@ def read_current_access(
     decision = _compare_with_manifest(db, inspection, snapshot)
     if tables and missing_ok:
         tables = select_existing_tables(tables, snapshot, decision)
-    privileges = explain_access(roles, tables, snapshot, decision, inspection.lookups)
-    return CurrentAccess(snapshot, inspection.records, privileges, tables or ())
+    privileges, omitted = explain_access(
+        roles, tables, snapshot, decision, inspection.lookups, is_wanted=is_wanted, limit=_MAX_PRIVILEGES
+    )
+    return CurrentAccess(snapshot, inspection.records, privileges, omitted, tables or ())
 
 
 def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:

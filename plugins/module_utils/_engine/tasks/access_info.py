@@ -79,7 +79,7 @@ class AccessInfoTask(Task):
             access = read_current_access(db, store, policy, identity.clock, self.params["roles"], self.params["tables"])
         except Failure as failure:
             raise failure.with_lines(policy.line_numbers) from None
-        result = self._describe(db, access, {identity.database: access.privileges})
+        result = self._describe(db, access, {identity.database: access.privileges}, access.omitted)
         self._set_result(result, self._format(result["privileges"]))
 
     def _report_cluster(self, db: Database, store: Store, identity: Identity) -> None:
@@ -95,8 +95,11 @@ class AccessInfoTask(Task):
             raise as_failure([Finding(path="databases", message="no database is selected", code="object_missing")])
 
         policy = manifest.for_cluster(names, excluded, ())
-        cluster = read_current_access(db, store, policy, identity.clock, roles, None if tables is None else ())
-        shared = list(filter(_is_shared, cluster.privileges))
+        cluster = read_current_access(
+            db, store, policy, identity.clock, roles, None if tables is None else (), is_wanted=_is_shared
+        )
+        shared = list(cluster.privileges)
+        unlisted = cluster.omitted
         explanations: dict[str, Sequence[Explanation]] = {identity.database: []}
         found: set[str] = set()
         problems = []
@@ -106,21 +109,23 @@ class AccessInfoTask(Task):
                     raise Failure("object_missing", f'database "{name}" does not exist')
                 policy = manifest.for_database(name)
                 with visit_read_only(db, store, identity, listed[name]) as other:
-                    access = read_current_access(other, store, policy, identity.clock, roles, tables, missing_ok=True)
+                    access = read_current_access(
+                        other, store, policy, identity.clock, roles, tables, missing_ok=True, is_wanted=_is_local
+                    )
             except Failure as failure:
                 self.journal.signals.resume()  # Raises if the failure came from a signal.
                 problems.append(replace(failure.to_problem(), object=name))
                 continue
             found.update(access.tables)
-            explanations[name] = [each for each in access.privileges if not _is_shared(each)]
-            if tables is not None:
-                shared += filter(_is_shared, access.privileges)
+            explanations[name] = [each for each in access.privileges if _is_local(each.held.kind)]
+            shared += [each for each in access.privileges if _is_shared(each.held.kind)]
+            unlisted += access.omitted
         explanations[identity.database] = [*dict.fromkeys(shared), *explanations[identity.database]]
 
         unread = [str(problem.object) for problem in problems]
         if not unread and (missing := list(_report_missing_tables(tables or (), found))):
             raise as_failure(missing)
-        result = self._describe(db, cluster, explanations)
+        result = self._describe(db, cluster, explanations, unlisted)
         by_database = group_by(result["privileges"], lambda item: item["database"] or "")
         rows = {name: [Row("", line, 1) for line in self._format(items)] for name, items in by_database.items()}
         body = list_cluster_rows(rows.pop("", []), rows, (), {}, sys.maxsize)
@@ -130,7 +135,7 @@ class AccessInfoTask(Task):
             raise as_failure(problems)
 
     def _describe(
-        self, db: Database, access: CurrentAccess, explanations: Mapping[str, Sequence[Explanation]]
+        self, db: Database, access: CurrentAccess, explanations: Mapping[str, Sequence[Explanation]], unlisted: int
     ) -> dict[str, Any]:
         roles = self.params["roles"]
         memberships = []
@@ -141,7 +146,7 @@ class AccessInfoTask(Task):
             "changed": False,
             "temporary_access": list_temporary_memberships(memberships),
             "server": describe_server(access.snapshot),
-            **_list_privileges(db, explanations),
+            **_list_privileges(db, explanations, unlisted),
         }
 
     def _format(self, items: Sequence[dict[str, Any]]) -> list[str]:
@@ -168,10 +173,13 @@ class AccessInfoTask(Task):
         self._result = {**result, "summary": lines}
 
 
-def _is_shared(explanation: Explanation) -> bool:
-    """Return whether a privilege belongs to no database in particular."""
-    kind = explanation.held.kind
+def _is_shared(kind: str) -> bool:
+    """Return whether the privileges on a kind of object belong to no database in particular."""
     return kind in (ROLE, EVERYTHING) or (kind in SHARED_KINDS and kind != "database")
+
+
+def _is_local(kind: str) -> bool:
+    return not _is_shared(kind)
 
 
 def _report_missing_tables(tables: Sequence[str], found: Collection[str]) -> Iterator[Finding]:
@@ -182,35 +190,38 @@ def _report_missing_tables(tables: Sequence[str], found: Collection[str]) -> Ite
             yield Finding(path=f"tables[{position}]", message=message, hint=hint, code="object_missing")
 
 
-def _build_items(explanations: Mapping[str, Sequence[Explanation]], *, brief: bool) -> list[dict[str, Any]]:
-    items = []
+def _build_fitting_items(explanations: Mapping[str, Sequence[Explanation]], *, brief: bool) -> list[dict[str, Any]]:
+    """Return the first items, up to the maximum size."""
+    items: list[dict[str, Any]] = []
+    size = 0
     for database, own in explanations.items():
         for explanation, item in zip(own, build_items(own, brief=brief)):
-            items.append({**item, "database": None if _is_shared(explanation) else database})
+            item["database"] = None if _is_shared(explanation.held.kind) else database
+            size += len(json.dumps(item)) + len(", ")
+            if size > _MAX_PRIVILEGES_SIZE:
+                return items
+            items.append(item)
     return items
 
 
-def _list_privileges(db: Database, explanations: Mapping[str, Sequence[Explanation]]) -> dict[str, Any]:
-    """Return ``privileges``, and ``truncated`` if the list had to be shortened because AWX drops large results."""
-    items = _build_items(explanations, brief=False)
-    if len(json.dumps(items)) <= _MAX_PRIVILEGES_SIZE:
+def _list_privileges(db: Database, explanations: Mapping[str, Sequence[Explanation]], unlisted: int) -> dict[str, Any]:
+    """Return ``privileges``, and ``truncated`` if the list had to be shortened because AWX drops large results.
+
+    ``unlisted`` is the number of privileges that ``explanations`` already lacks.
+    """
+    count = sum(map(len, explanations.values())) + unlisted
+    items = _build_fitting_items(explanations, brief=False)
+    if len(items) == count:
         return {"privileges": items}
 
-    items = _build_items(explanations, brief=True)
-    kept = []
-    size = 0
-    for item in items:
-        size += len(json.dumps(item)) + len(", ")
-        if size > _MAX_PRIVILEGES_SIZE:
-            break
-        kept.append(item)
+    items = _build_fitting_items(explanations, brief=True)
     db.report(
         Finding.warning(
             "result_too_large",
-            f"the list of privileges is incomplete: returning {len(kept)} of {len(items)} items, with few object names",
+            f"the list of privileges is incomplete: returning {len(items)} of {count} items, with few object names",
         )
     )
-    return {"privileges": kept, "truncated": True}
+    return {"privileges": items, "truncated": True}
 
 
 def _shorten(lines: list[str]) -> list[str]:

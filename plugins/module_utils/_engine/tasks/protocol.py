@@ -8,7 +8,9 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import zlib
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
@@ -126,12 +128,22 @@ class ReportData:
     Attributes:
         database: The name of the database.
         address: ``<database>@<host>:<port>``, with which warnings begin.
-        content: The return value of ``build_report``.
+        packed: The return value of ``build_report`` as compressed JSON, because all reports of a task are held until
+            it ends, and are copied several times on their way to the controller.
     """
 
     database: str
     address: str
-    content: Mapping[str, Any]
+    packed: str
+
+    @classmethod
+    def pack(cls, database: str, address: str, content: Mapping[str, Any]) -> ReportData:
+        """Return the data for the return value of ``build_report``."""
+        return cls(database, address, base64.b64encode(zlib.compress(json.dumps(content).encode(), 1)).decode())
+
+    def unpack(self) -> Any:
+        """Return the content that ``pack`` received."""
+        return json.loads(zlib.decompress(base64.b64decode(self.packed)))
 
 
 @dataclass(frozen=True)

@@ -55,6 +55,8 @@ class CauseFinder:
         self._owners = dict(_list_owners(effects))
         # Thousands of facts can share a large set of roles.
         self._find_inheriting = cache(self._collect_members)
+        self._find_joining = cache(self._select_joining)
+        self._divide = cache(_divide)
 
     def attribute(self, facts: Iterable[Fact]) -> list[Fact]:
         """Return the facts, split wherever their causes differ."""
@@ -75,12 +77,11 @@ class CauseFinder:
         for cause, roles in self._list_candidates(fact, privilege, same):
             if fact.form.kind == MEMBERSHIP:
                 roles = roles - self._named_members[fact.names[0]]
-            if remaining <= roles:
-                yield cause, remaining
+            inside, remaining = self._divide(remaining, roles)
+            if inside or not remaining:
+                yield cause, inside
+            if not remaining:
                 return
-            if not remaining.isdisjoint(roles):
-                yield cause, remaining & roles
-                remaining -= roles
         yield Cause.NONE, remaining
 
     def _list_candidates(self, fact: Fact, privilege: str, same: Sequence[Fact]) -> Iterator[tuple[Cause, _Roles]]:
@@ -95,10 +96,11 @@ class CauseFinder:
         if form.how == IMMEDIATE or (form.ordinary and form.how != AFTER_SET_ROLE):
             gaining = tuple(other.roles for other in same if privilege in other.privileges)
             yield Cause.GROUP, self._find_inheriting(gaining)
-        joining = [role for role in fact.roles if role in self._joined]
-        if joining:
-            users = self._after.find_users(fact, privilege)
-            yield Cause.MEMBERSHIP, frozenset(role for role in joining if self._joined[role] & users)
+        if not self._joined.keys().isdisjoint(fact.roles):
+            yield Cause.MEMBERSHIP, self._find_joining(fact.roles, self._after.find_users(fact, privilege))
+
+    def _select_joining(self, roles: _Roles, users: RoleSet) -> _Roles:
+        return frozenset(role for role in roles if self._joined.get(role, 0) & users)
 
     def _find_transferred(self, fact: Fact, same: Sequence[Fact]) -> _Roles:
         """Return the role from or to which statements transfer all of the fact's objects, if there is one."""
@@ -113,6 +115,11 @@ class CauseFinder:
             for name in names:
                 members.update(self.members.get(name, ()))
         return frozenset(members)
+
+
+def _divide(roles: _Roles, others: _Roles) -> tuple[_Roles, _Roles]:
+    """Return the roles that are among ``others``, and the rest."""
+    return roles & others, roles - others
 
 
 def _list_owners(effects: Sequence[Effect]) -> Iterator[tuple[tuple[str, str, Action], str]]:

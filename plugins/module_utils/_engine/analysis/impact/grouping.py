@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import cache
 from typing import NamedTuple
 
 from ...common.privileges import KINDS, PUBLIC, is_system_schema, sort_privileges
@@ -86,18 +87,20 @@ def merge_facts(facts: Iterable[Fact], inventory: Inventory | None = None) -> li
         for name in fact.names:
             by_object.setdefault((fact.schema, name), set()).add(fact.qualifier)
 
-    roles: dict[tuple[Form, bool, frozenset[str], frozenset[str], frozenset[_Object]], set[str]] = defaultdict(set)
+    roles: dict[tuple[Form, bool, frozenset[str], frozenset[str], frozenset[_Object]], list[frozenset[str]]] = {}
     for (form, holders, privileges), by_object in qualifiers.items():
         for shared, objects in _group_by_qualifiers(by_object).items():
             # PUBLIC keeps a line of its own, so that it stands out.
-            roles[form, PUBLIC in holders, privileges, shared, frozenset(objects)].update(holders)
+            roles.setdefault((form, PUBLIC in holders, privileges, shared, frozenset(objects)), []).append(holders)
 
+    # Thousands of lines can share a large set of roles.
+    sort_roles = cache(_sort_roles)
     lines = []
     for (form, _public, privileges, shared, covered), names in roles.items():
         sorted_qualifiers = tuple(sorted(shared))
         line = PrivilegeLine(
             form,
-            roles=tuple(sorted(names, key=lambda name: (name != PUBLIC, name))),
+            roles=sort_roles(*names),
             privileges=sort_privileges(privileges, form.kind),
             objects=_split_by_schema(form, covered, inventory),
             columns=() if form.future else sorted_qualifiers,
@@ -105,6 +108,10 @@ def merge_facts(facts: Iterable[Fact], inventory: Inventory | None = None) -> li
         )
         lines.append(line)
     return sorted(lines, key=_get_position)
+
+
+def _sort_roles(*sets: frozenset[str]) -> tuple[str, ...]:
+    return tuple(sorted(frozenset().union(*sets), key=lambda name: (name != PUBLIC, name)))
 
 
 def _group_by_qualifiers(by_object: dict[_Object, set[str]]) -> dict[frozenset[str], list[_Object]]:

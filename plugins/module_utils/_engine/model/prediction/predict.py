@@ -107,11 +107,15 @@ class _AclPredictor:
         affected = [group for group in groups if (group.kind, group.schema) in units]
         kinds = {kind for kind, _schema in units}
         changes = [change for change in self._changes if change.target.kind in kinds]
+        # As in a snapshot from the catalogs, equal ACLs are one instance, and are therefore evaluated once.
+        acls: dict[object, Acl] = {}
         for objects in group_equivalent_objects(self._state, changes, groups=affected, unchanged=True):
             owner, entries_by_column = self._projector.project(objects, objects.changes)
-            if owner in self._destroyed_owners and objects.group.kind not in SHARED_KINDS:
+            group = objects.group
+            if owner in self._destroyed_owners and group.kind not in SHARED_KINDS:
                 continue  # DROP OWNED drops them.
             members = ObjectList.of(objects.objects)
             for column, entries in entries_by_column.items():
                 if column is None or entries:
-                    yield replace(objects.group, owner=owner, acl=Acl(entries), members=members, column=column)
+                    acl = acls.setdefault(tuple(entries.items()), Acl(entries))
+                    yield ObjectGroup(group.kind, group.schema, owner, acl, members, group.extension, column)

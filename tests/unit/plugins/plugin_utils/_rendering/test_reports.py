@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import csv
 import io
-import json
 import os
 import re
 import subprocess
@@ -41,10 +40,6 @@ def world() -> World:
 @pytest.fixture
 def report(world: World) -> dict[str, Any]:
     return report_of(world, MANIFEST)
-
-
-def test_report_is_plain_json(report: dict[str, Any]) -> None:
-    assert json.loads(json.dumps(report)) == report
 
 
 def test_file_names_start_with_the_escaped_database(report: dict[str, Any], tmp_path: Path) -> None:

@@ -30,7 +30,7 @@ def explained(
     lookups = lookups or Lookups()
     outcome = make_plan(policy, world.state, world.scope(policy), lookups, PolicyOptions())
     assert not outcome.problems
-    return tuple(explain_access(names, None, world.state, outcome, lookups))
+    return tuple(explain_access(names, None, world.state, outcome, lookups).explanations)
 
 
 def find_explanation(found: Sequence[Explanation], kind: str, privilege: str, role: str | None = None) -> Explanation:

@@ -240,7 +240,7 @@ def test_a_long_plan_is_truncated_in_a_failure() -> None:
 
 def test_a_response_survives_the_trip_to_the_controller() -> None:
     undo = Script("app", "SELECT 2;", "checksum")
-    output = Output([Script("app", "SELECT 1;")], [ReportData("app", "app@db:5432", {"a": [1]})], [undo])
+    output = Output([Script("app", "SELECT 1;")], [ReportData.pack("app", "app@db:5432", {"a": [1]})], [undo])
     response = Response({"changed": True, "warnings": ["careful"]}, output)
     module_result = json.loads(json.dumps(response.to_module_result()))
     assert "warnings" not in module_result

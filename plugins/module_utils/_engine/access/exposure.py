@@ -150,7 +150,7 @@ class Exposures:
         if privilege == "SELECT" and any(each.key.kind == "materialized_view" for each in self._relations.values()):
             return True
         for oid in restricted.keys() & self._relations.keys():
-            for owner in {view.group.owner for view in self._list_readers(oid)}:
+            for owner in {view.group.owner for view in self._list_readers(oid) if view.group.owner}:
                 if sum(restricted[oid].values()) & self._find_exceeded(self._relations[oid], owner, privilege):
                     return True
         return False

@@ -24,7 +24,7 @@ from ..planner.checks.permissions.privileges import authorize_privileges
 from ..planner.decision import Decision
 from ..planner.diff.filters import is_ignored
 from ..planner.diff.privileges.bound_entries import NO_PRIVILEGES
-from ..planner.diff.privileges.defaults import BoundDefaults, bind_defaults, find_allowed
+from ..planner.diff.privileges.defaults import find_allowed
 from ..planner.diff.roles.retirements import find_owners
 from ..planner.diff.scope import Scope
 
@@ -56,7 +56,8 @@ class ImpliedUsage:
         desired = self._decision.desired
         role = desired.roles.get(subject.role)
         if subject.kind == "sequence" and (role is None or role.until is None):
-            layers = find_allowed(self._defaults, group.owner, subject.schema, subject.kind)
+            defaults = self._decision.differences.comparison.defaults
+            layers = find_allowed(defaults, group.owner, subject.schema, subject.kind)
             if any("USAGE" in layer.get(grantee, NO_PRIVILEGES).granted for layer in layers):
                 return False
         keeps_undeclared = (role is not None and role.additive) or is_ignored(subject.role, desired)
@@ -77,7 +78,3 @@ class ImpliedUsage:
     @cached_property
     def _owners(self) -> dict[str, set[int]]:
         return find_owners(self._decision.after.groups, self._decision.after)
-
-    @cached_property
-    def _defaults(self) -> BoundDefaults:
-        return bind_defaults(self._decision.desired, self._decision.prepared)[0]

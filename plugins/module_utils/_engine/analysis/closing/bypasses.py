@@ -25,7 +25,7 @@ from ...model.snapshot import Object, ObjectGroup, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.binding import find_grantee
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, Grantees
-from ...planner.diff.privileges.defaults import bind_defaults, find_allowed
+from ...planner.diff.privileges.defaults import find_allowed
 from ...planner.diff.privileges.objects import get_schema_name
 from .openings import Acls, Sides, name_roles
 
@@ -90,7 +90,7 @@ class BypassFinder:
         self._sides = sides
         self._roles = sides.after.roles
         self._exposures = Exposures(sides.after, links, relations)
-        self._defaults = bind_defaults(decision.desired, decision.prepared)[0]
+        self._defaults = decision.differences.comparison.defaults
         self._groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS and not group.extension]
         self._naming: dict[tuple[str | None, str | None], set[str]] = defaultdict(set)
         for entry in decision.desired.grants:

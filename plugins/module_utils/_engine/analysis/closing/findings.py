@@ -12,7 +12,6 @@ from ...common.findings import Finding, sort_findings
 from ...model.changes import AlterRole, RemoveMember, Revoke, RevokeDefault
 from ...model.desired_state import DesiredState
 from ...model.prediction.predict import predict
-from ...model.snapshot import Snapshot
 from ...planner.decision import Decision
 from ...planner.diff.scope import Scope
 from .future_objects import FutureOpenings
@@ -28,21 +27,21 @@ def has_closing_entries(desired: DesiredState) -> bool:
     return on_defaults or any(entry.closes for entry in desired.grants) or restricts_inheritance(desired)
 
 
-def find_open_access(decision: Decision, scope: Scope, before: Snapshot) -> dict[Status, list[Finding]]:
+def find_open_access(decision: Decision, scope: Scope, sides: Sides) -> dict[Status, list[Finding]]:
     """Return the access that contradicts the closing entries after a plan, by its status.
 
     Args:
         decision: The plan.
         scope: The managed schemas and objects.
-        before: The snapshot before the plan, including any earlier part of it.
+        sides: The privileges around the plan. The first side includes any earlier part of it.
     """
-    findings = _search(decision, scope, Sides(before, decision.after, decision.desired))
+    findings = _search(decision, scope, sides)
     removals = (AlterRole, RemoveMember, Revoke, RevokeDefault)
     postponed = [each.change for each in decision.plan.skipped if each.reason == "mode"]
     if postponed := [change for change in postponed if isinstance(change, removals)]:
         # Additive mode postpones removals on purpose, and reports them as skipped.
         intended = predict(decision.after, postponed)
-        findings[Status.EXISTING] = _search(decision, scope, Sides(before, intended, decision.desired))[Status.EXISTING]
+        findings[Status.EXISTING] = _search(decision, scope, sides.with_after(intended))[Status.EXISTING]
     return findings
 
 

@@ -20,7 +20,7 @@ from ...model.snapshot import Object, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges
 from ...planner.diff.privileges.declarations import ComparedSubset, Declaration
-from ...planner.diff.privileges.defaults import bind_defaults, find_allowed
+from ...planner.diff.privileges.defaults import find_allowed
 from ...planner.diff.privileges.objects import find_claims
 from ...planner.diff.scope import Scope
 from ..warnings.entries import name_object
@@ -50,7 +50,7 @@ class ObjectOpenings:
         self._roles = sides.after.roles
         self._rules = rules
         self._openings = openings
-        self._defaults = bind_defaults(decision.desired, decision.prepared)[0]
+        self._defaults = decision.differences.comparison.defaults
         self._closing = {entry.source: entry for entry in decision.desired.grants if entry.closes}
         self._inserting = {
             (entry.schema, role)

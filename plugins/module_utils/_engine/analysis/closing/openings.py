@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from enum import Enum, auto
+from functools import cached_property
 from typing import NamedTuple
 
 from ...access.effective import EffectiveAccess
@@ -65,15 +66,31 @@ class Opening(NamedTuple):
 class Sides:
     """The privileges before and after a plan, without temporary memberships, which open access on purpose.
 
-    Attributes:
-        before: The privileges before the plan.
-        after: The privileges after it, with the same numbering of roles. For an empty plan, this is ``before``.
+    They are computed on first use, because most manifests need no check that reads them.
     """
 
     def __init__(self, before: Snapshot, after: Snapshot, desired: DesiredState) -> None:
-        self.before = self.after = Grants(_omit_temporary(before, desired))
-        if after is not before:
-            self.after = Grants(_omit_temporary(after, desired), self.before.roles.names)
+        self._before = before
+        self._after = after
+        self._desired = desired
+
+    @cached_property
+    def before(self) -> Grants:
+        """The privileges before the plan."""
+        return Grants(_omit_temporary(self._before, self._desired))
+
+    @cached_property
+    def after(self) -> Grants:
+        """The privileges after it, with the same numbering of roles. For an empty plan, this is ``before``."""
+        if self._after is self._before:
+            return self.before
+        return Grants(_omit_temporary(self._after, self._desired), self.before.roles.names)
+
+    def with_after(self, after: Snapshot) -> Sides:
+        """Return the sides of a plan that has the same start and another result."""
+        sides = Sides(self._before, after, self._desired)
+        sides.before = self.before
+        return sides
 
 
 def _omit_temporary(state: Snapshot, desired: DesiredState) -> Snapshot:

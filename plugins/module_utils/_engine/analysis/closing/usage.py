@@ -15,7 +15,6 @@ from ...access.grants import GroupKey
 from ...common.findings import INFO, Finding, join_names, sort_findings
 from ...common.grouping import select
 from ...model.changes import Grant
-from ...model.snapshot import Snapshot
 from ...planner.decision import Decision
 from ..warnings.entries import name_object
 from .openings import Acls, Sides
@@ -23,7 +22,7 @@ from .openings import Acls, Sides
 _HINT = "If the role needs them, take USAGE out of that entry."
 
 
-def report_unusable_privileges(decision: Decision, before: Snapshot) -> list[Finding]:
+def report_unusable_privileges(decision: Decision, sides: Sides) -> list[Finding]:
     """Return a finding for each role that lacks a USAGE which its entries imply.
 
     It is a warning in the plan that revokes the USAGE or grants the privileges, and a note afterward.
@@ -31,7 +30,6 @@ def report_unusable_privileges(decision: Decision, before: Snapshot) -> list[Fin
     compared = decision.differences.comparison.compared
     if not any(wanted.canceled for each in compared for wanted in each.subset.declared.grantees.values()):
         return []
-    sides = Sides(before, decision.after, decision.desired)
     absent = {entry.source for entry in decision.desired.grants if entry.is_absent}
     gaining = {(grant.grantee.oid, grant.target.schema) for grant in select(decision.plan.changes, Grant)}
 

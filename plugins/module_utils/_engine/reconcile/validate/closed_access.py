@@ -31,7 +31,6 @@ from ...db.queries import read, read_together
 from ...model.options import Options
 from ...model.prediction.databases import remove_database
 from ...model.prediction.predict import predict
-from ...model.snapshot import Snapshot
 from ..inspect.all_objects import list_uninspected_schemas
 from ..proposal import Proposal
 from .assessment import Assessment
@@ -46,23 +45,25 @@ def assess_closed_access(connection: Connection, proposal: Proposal, assessment:
     before = inspection.current or inspection.snapshot
     if options.creations:
         before = remove_database(before)
+    sides = Sides(before, decision.after, decision.desired)
 
     if has_closing_entries(decision.desired):
         # A part that repeats its preview opens nothing new, even if the cluster part has closed it in between.
         is_repetition = options.part is not None and options.part.digest is not None
-        findings = find_open_access(decision, inspection.scope, decision.after if is_repetition else before)
+        compared = Sides(decision.after, decision.after, decision.desired) if is_repetition else sides
+        findings = find_open_access(decision, inspection.scope, compared)
         assessment.problems += findings[Status.NEW]
         assessment.open_access += findings[Status.EXISTING]
         assessment.notes += findings[Status.ACCEPTED]
-        for finding in report_unusable_privileges(decision, before):
+        for finding in report_unusable_privileges(decision, sides):
             (assessment.notes if finding.severity == INFO else assessment.warnings).append(finding)
 
-    guards, warnings = report_bypasses(_find_bypasses(connection, proposal, before))
+    guards, warnings = report_bypasses(_find_bypasses(connection, proposal, sides))
     assessment.guards += guards
     assessment.warnings += warnings
 
 
-def _find_bypasses(connection: Connection, proposal: Proposal, before: Snapshot) -> list[Bypass]:
+def _find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> list[Bypass]:
     inspection, decision = proposal.inspection, proposal.decision
     links = inspection.row_sources
     if not (links.sources or links.parents):
@@ -83,10 +84,8 @@ def _find_bypasses(connection: Connection, proposal: Proposal, before: Snapshot)
         # A retirement changes their owners.
         state = replace(inspection.current or inspection.snapshot, groups=others)
         others = predict(predict(state, inspection.preceding.changes), proposal.plan.changes).groups
-        after = replace(after, groups=(*after.groups, *others))
+        sides = sides.with_after(replace(after, groups=(*after.groups, *others)))
 
-    bypasses = list(
-        BypassFinder(decision, Sides(before, after, decision.desired), links, relations).find(hidden, views)
-    )
+    bypasses = list(BypassFinder(decision, sides, links, relations).find(hidden, views))
     written = {each.relation for each in list_unverified_writes(bypasses)}
     return omit_impossible_writes(bypasses, read(connection, query_updatable(written)))

@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -14,6 +16,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import Explanation
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.code_use import RowSecurity
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
@@ -203,3 +206,19 @@ def test_all_tables_in_a_schema_become_a_wildcard() -> None:
     world.objects("table", "s", ["t", "u"], "o", ("app", "SELECT", "o"))
     (item,) = build_items([i for i in explained(world, ["app"]) if i.held.kind == "table"], brief=False)
     assert (item["object"]["name"], item["objects"], item["count"]) == ("*", [], 2)
+
+
+def test_shortened_answer_is_the_start_of_the_whole_one_and_counts_the_rest() -> None:
+    world = chain(16)
+    world.role("auditor", bypassrls=True)
+    world.member("auditor", "readers")
+    secured = world.table("s", "secured", "o", ("readers", "SELECT", "o"))
+    code_use = world.state.code_use._replace(row_security={secured.oid: RowSecurity(forced=False, policies=())})
+    state = replace(world.state, code_use=code_use)
+    policy = world.policy({})
+    decision = make_plan(policy, state, world.scope(policy), Lookups(), PolicyOptions())
+
+    whole = explain_access(None, None, state, decision, Lookups()).explanations
+    selects = Counter(item.held.role for item in whole if item.held.privilege == "SELECT")
+    assert (selects["app"], selects["auditor"]) == (2, 1)  # Row security splits the item of only one of them.
+    assert explain_access(None, None, state, decision, Lookups(), limit=3) == (whole[:3], len(whole) - 3)

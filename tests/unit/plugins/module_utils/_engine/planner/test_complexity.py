@@ -14,6 +14,7 @@ from typing import Any, Callable
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import compare_defaults
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.compare_access import compare_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import IMMEDIATE, RoleGraph
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import (
@@ -23,6 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analys
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.lines import PrivilegeLine
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import AclDecoder
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Change,
     Grant,
@@ -54,6 +56,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     BoundEntry,
+    Lookups,
     combine_entries,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
@@ -311,6 +314,49 @@ def count_lines_to_report_removals(members: int) -> int:
 
 def test_report_does_not_compare_removed_memberships_with_each_other() -> None:
     assert count_lines_to_report_removals(400) < 4.2 * count_lines_to_report_removals(100)
+
+
+def build_team(members: int, tables: int) -> World:
+    """Create a group with logins, which can read a different column of each table."""
+    world = World()
+    world.role("team")
+    world.schema("s", "owner", ("team", "USAGE", "owner"))
+    logins = [f"user_{at}" for at in range(members)]
+    for name in logins:
+        world.role(name, login=True)
+        world.member(name, "team")
+    for at in range(tables):
+        table = world.table("s", f"t{at}", "owner")
+        world.column("s", table, f"c{at}", "owner", ("team", "SELECT", "owner"))
+    return world
+
+
+def explaining(members: int, tables: int) -> Callable[[], object]:
+    world = build_team(members, tables)
+    state, decision = world.state, world.outcome({})
+    return lambda: explain_access(None, None, state, decision, Lookups(), limit=10)
+
+
+def test_shortened_answer_does_not_explain_each_grant_for_each_member() -> None:
+    assert calls(explaining(160, 160)) < 4.5 * calls(explaining(40, 40))
+
+
+def test_objects_with_equal_acls_are_compared_once_despite_separate_statements() -> None:
+    def comparing(tables: int) -> Callable[[], object]:
+        world = World()
+        world.role("team")
+        targets = [world.target("table", "s", [world.table("s", f"t{at}", "o")], "o", "a", "b") for at in range(tables)]
+        changes = [world.grant(target, "team", "SELECT") for target in targets]
+        access = PlannedAccess(world.state, changes)
+        return lambda: compare_access(access.before, access.after)
+
+    assert calls_per_item(comparing, 50) < 400
+
+
+def test_report_without_a_leak_is_searched_once() -> None:
+    searched: list[str] = []
+    report_of(build_team(5, 5), {}, leaks=lambda text: bool(searched.append(text)))
+    assert len(searched) == 1
 
 
 def test_keys_in_the_role_graph_do_not_collide() -> None:

@@ -345,7 +345,8 @@ def test_objects_with_equal_acls_are_compared_once_despite_separate_statements()
     def comparing(tables: int) -> Callable[[], object]:
         world = World()
         world.role("team")
-        targets = [world.target("table", "s", [world.table("s", f"t{at}", "o")], "o", "a", "b") for at in range(tables)]
+        objects = world.objects("table", "s", [f"t{at}" for at in range(tables)], "o")
+        targets = [world.target("table", "s", [table], "o", "a", "b") for table in objects]
         changes = [world.grant(target, "team", "SELECT") for target in targets]
         access = PlannedAccess(world.state, changes)
         return lambda: compare_access(access.before, access.after)

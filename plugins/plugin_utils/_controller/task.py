@@ -112,6 +112,7 @@ class ControllerTask:
         invocation: The task.
         arguments: Its arguments, without unset ones.
         params: The validated value of each option, available from the compile step on.
+        formats: The formats of other tools among the manifests, available in the render step.
         secrets: The secrets in the arguments and the manifests.
         redactor: Masks those secrets.
     """
@@ -131,6 +132,7 @@ class ControllerTask:
             ca_cert = self.arguments.pop(_CA_CERT_ARGUMENT)
             self._inventory_ca_cert = ca_cert if isinstance(ca_cert, str) and ca_cert.isprintable() else ""
         self.params: dict[str, Any] = {}
+        self.formats: set[str] = set()
         self.secrets = Secrets()
         self.secrets.add_all(find_secrets(self.arguments, invocation.environment))
         self.secrets.own = find_login_secrets(self.arguments, invocation.environment)
@@ -147,7 +149,8 @@ class ControllerTask:
         except Failure as failure:
             return self.fail(failure)
         response = self.execute(request, executor)
-        return self.render(_adapt_to_formats(response, request))
+        self.formats = {name for policy in request.policies.values() for name in policy.formats.values()}
+        return self.render(replace(response, result=adapt_result(response.result, self.formats)))
 
     def check_params(self) -> list[Finding]:
         """Return the problems in ``params`` that the option spec cannot express."""
@@ -215,13 +218,3 @@ class ControllerTask:
             inventory_ca_cert=self._inventory_ca_cert,
         )
         return self.complete_request(request)
-
-
-def _adapt_to_formats(response: Response, request: Request) -> Response:
-    """Return a response whose advice can be followed in the formats of the task's files."""
-    formats = {name for policy in request.policies.values() for name in policy.formats.values()}
-    output = response.output
-    if output is not None:
-        reports = [replace(report, content=adapt_result(report.content, formats)) for report in output.reports]
-        output = replace(output, reports=reports)
-    return Response(adapt_result(response.result, formats), output)

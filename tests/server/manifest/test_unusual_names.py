@@ -268,6 +268,8 @@ def test_odd_names_work_in_every_section(db: Database) -> None:
     odd = [db.role_name(name) for name in ODD]
     for name in odd:
         quoted = sql.Identifier(name)
+        if name != name.strip():  # Such a name must exist.
+            db.connection.execute(sql.SQL("CREATE ROLE {}").format(quoted))
         db.connection.execute(
             sql.SQL("CREATE SCHEMA {}; CREATE TABLE {}.{} (a int); CREATE SEQUENCE {}.{}").format(
                 quoted, quoted, quoted, quoted, sql.Identifier("q" + name[:60])

@@ -35,7 +35,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 
 from tests.support.fuzz.generators import MARKER, Call
 from tests.support.task_program import run_task
-from tests.support.unit.arguments import as_arguments, build_internal_arguments
+from tests.support.unit.arguments import as_task_arguments, build_internal_arguments
 
 #: Limits for one input: CPU time, and memory above the peak so far. They catch runaway growth, and not a slow machine.
 SECONDS = 20
@@ -115,7 +115,7 @@ def call_module(call: Call) -> Answer:
         "tracebacks_for": ["error"],
         "module_name": "pg_access.reconcile.pg_role_reconcile",
     }
-    whole = {**as_arguments(call.arguments), **build_internal_arguments(**ansible)}
+    whole = {**as_task_arguments(call.arguments), **build_internal_arguments(**ansible)}
     ansible_warnings._global_warnings.clear()
     ansible_warnings._global_deprecations.clear()
     out, err = io.StringIO(), io.StringIO()
@@ -208,7 +208,7 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
 
 def check_paths(arguments: dict[str, Any], answer: Answer) -> None:
     """Check that every problem has a path that exists in the input."""
-    sent = as_arguments(arguments)
+    sent = as_task_arguments(arguments)
     # A sample is enough if there are many problems.
     for problem in answer.result["findings"][:100]:
         path = problem["path"]

@@ -31,7 +31,8 @@ _TYPOGRAPHY = str.maketrans("\u2010\u2011\u2012\u2013\u2014\u2212\u2019", "-----
 OTHER_OBJECT = "If a different one is meant, remove the name until it exists."
 
 _PASTED_HINT = (
-    "Retype it, with straight quotes if it needs any. If the name is meant that way, take its entry from an export."
+    "Retype it, with straight quotes if it needs any. "
+    "If the name is meant that way, create it in SQL, and take its entry from an export."
 )
 
 

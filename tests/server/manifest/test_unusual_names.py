@@ -268,7 +268,7 @@ def test_odd_names_work_in_every_section(db: Database) -> None:
     odd = [db.role_name(name) for name in ODD]
     for name in odd:
         quoted = sql.Identifier(name)
-        if name != name.strip():  # Such a name must exist.
+        if name != name.strip() or not name.isprintable():  # Such a name may have to exist.
             db.connection.execute(sql.SQL("CREATE ROLE {}").format(quoted))
         db.connection.execute(
             sql.SQL("CREATE SCHEMA {}; CREATE TABLE {}.{} (a int); CREATE SEQUENCE {}.{}").format(

@@ -21,6 +21,7 @@ import psycopg
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection as connecting
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import fetch
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
     other_databases,
@@ -132,7 +133,7 @@ def lock_before_terminating(key: int) -> None:
 
     def terminate(db: Any, reasons: Any) -> Any:
         if reasons:
-            db.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
+            fetch(db.connection, [("SELECT pg_advisory_xact_lock(%s)", [key])])
         return sessions.terminate_sessions(db, reasons)
 
     _replace(remaining_sessions, "terminate_sessions", terminate)
@@ -145,7 +146,7 @@ def lock_before_confirm(key: int) -> None:
 
     def lock_and_confirm(self: Any, write: Any) -> None:
         with self._managed.read_only():
-            self._managed.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
+            fetch(self._managed.connection, [("SELECT pg_advisory_xact_lock(%s)", [key])])
         confirm(self, write)
 
     _replace(store.Store, "confirm", lock_and_confirm)
@@ -330,12 +331,11 @@ def add_address(host: str, address: str) -> None:
 
 
 def route_store_to_another_cluster() -> None:
-    _replace(trust, "SYSTEM_IDENTIFIER", "SELECT '1'")
+    _replace(trust, "SYSTEM_IDENTIFIER", ("SELECT '1'", ()))
 
 
 def hide_store_from_owner_query(conninfo: str) -> None:
     """Rename the schema ``twin`` to the store's name, except while a writing transaction queries the owners."""
-    fetch = trust.fetch
     attacker = psycopg.connect(conninfo, autocommit=True)
 
     def rename_schema(old_name: str, new_name: str) -> None:
@@ -343,7 +343,7 @@ def hide_store_from_owner_query(conninfo: str) -> None:
             attacker.execute(f"ALTER SCHEMA {old_name} RENAME TO {new_name}")
 
     def fetch_during_renames(connection: Any, queries: Any) -> Any:
-        if connection.execute("SHOW transaction_read_only").fetchone() == ("on",):
+        if fetch(connection, [("SHOW transaction_read_only", ())]) == [[("on",)]]:
             return fetch(connection, queries)
         answers = []
         for query in queries:

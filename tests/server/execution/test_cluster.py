@@ -549,7 +549,7 @@ def test_no_op_costs_one_connection_for_each_database(db: Database, expiry: dict
             assert list(tenants.run(manifest, login_unix_socket=directory).databases) == tenants.names
         assert len(connections) == len(tenants.names) + 2
         round_trips.append(sum(len(each.trips) for each in connections))
-    assert round_trips[1] - round_trips[0] <= (12 if expiry else 8)
+    assert round_trips[1] - round_trips[0] <= (8 if expiry else 4)
 
 
 def lock_schemas(tenants: Tenants, name: str) -> Connection:

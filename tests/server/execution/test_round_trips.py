@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from tests.support.harness import Database
+from tests.support.tenants import READER, TENANT, Tenants
 from tests.support.traffic import Traffic, record_traffic
 
 
@@ -59,13 +60,26 @@ def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bo
     if has_store:
         db.converge({"roles": [{"name": "guest", "login": True, "until": "2099-01-01"}]})
     small, large = create_tenants(db, "a", 1), create_tenants(db, "b", 6)
-    for run, limit in (("plan", 17), ("apply", 26), ("no-op", 16)):
+    for run, limit in (("plan", 13), ("apply", 16), ("no-op", 12)):
         few, many = (count_run(db, manifest, check=run == "plan") for manifest in (small, large))
         if run == "no-op":
             assert few.statements == many.statements == 0
         else:
             assert many.statements > 5 * few.statements
-        assert few.round_trips == many.round_trips <= limit + 7 * has_store, run
+        assert few.round_trips == many.round_trips <= limit + 6 * has_store, run
+
+
+@pytest.mark.parametrize("is_superuser", [True, False])
+def test_cluster_needs_few_round_trips(db: Database, is_superuser: bool) -> None:
+    tenants = Tenants(db, {} if is_superuser else db.create_admin())
+    for connection_count, most_trips in ((4, 34), (3, 13)):
+        with record_traffic(db.server.socket_directory, db.server.port) as (directory, connections):
+            assert not tenants.run(READER, {"t_a*": TENANT}, login_unix_socket=directory).failed
+        used = [each for each in connections if not watches_blockers(each)]
+        assert len(used) == connection_count
+        assert sum(len(each.trips) for each in used) <= most_trips
+        # No round trip only begins a transaction.
+        assert not any("pg_backend_pid()," in trip[-1] for each in used for trip in each.trips)
 
 
 def test_manifest_without_schemas_reads_no_objects(db: Database) -> None:

@@ -24,6 +24,7 @@ from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 from tests.support.new_service import NewService
+from tests.support.tenants import CAN_READ, READER, Tenants
 from tests.support.traffic import record_traffic
 
 KEY = {"fingerprint_key": "the key of the poolers' tests"}
@@ -97,8 +98,8 @@ def test_session_state_is_restored(shop: Database, tmp_path: Path, outcome: str)
     )
     assert result.error_code == code, result
     sessions = [json.loads(line) for line in path.read_text().splitlines()]
-    # The state store has its own session, unless the run fails before it needs one.
-    assert len(sessions) == (1 if outcome == "no such session role" else 2)
+    # The state store has its own session.
+    assert len(sessions) == 2
     for first, last, status in sessions:
         assert status == "IDLE", "the transaction is still open"
         assert last == first
@@ -263,6 +264,17 @@ def test_missing_database_is_recognized_through_a_pooler(db: Database, pooled: C
     assert db.reconcile({}, check=True, login_db="fresh", **options).missing_databases == ["fresh"]
     # An alias is never in pg_database, so its absence there proves nothing.
     assert db.reconcile({}, check=True, login_db="broken_alias", **options).error_code == "connection_failed"
+
+
+def test_databases_are_applied_through_a_pooler(db: Database, pooled: Pooled) -> None:
+    pooler = pooled(2)
+    tenants = Tenants(db, {})
+    with pooler.connect("t_a") as client:
+        before = client.execute("SELECT pg_backend_pid()").fetchone()
+    tenants.converge(READER, **pooler.options)
+    assert tenants.select(CAN_READ) == tenants.names
+    # No client left before its transaction had ended, so the pooler has kept its server connection.
+    assert db.query("SELECT pid FROM pg_stat_activity WHERE datname = 't_a' AND state = 'idle'").count(before) == 1
 
 
 def test_database_is_not_created_through_a_pooler(db: Database, pooled: Pooled) -> None:

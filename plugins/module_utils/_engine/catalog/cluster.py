@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import codecs
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -24,9 +24,13 @@ from ..db.queries import (
     HAS_PLPGSQL,
     SYSTEM_IDENTIFIER,
     AclDecoder,
+    Query,
     Reader,
+    Restricted,
+    Rows,
     fetch,
     fetch_optional,
+    read,
     select_nested_logs,
 )
 from ..model.dependencies import OpenSession
@@ -55,7 +59,6 @@ _SERVER = f"""
 SELECT current_setting('server_version'),
        current_database(),
        (SELECT oid::int8 FROM pg_database WHERE datname = current_database()),
-       has_function_privilege('pg_control_system()', 'EXECUTE'),
        pg_is_in_recovery(),
        (SELECT oid::int8 FROM pg_roles WHERE rolname = session_user),
        (SELECT oid::int8 FROM pg_roles WHERE rolname = current_user),
@@ -89,6 +92,9 @@ SELECT datname, oid::int8, {_CLOCK}, {_INSTANCE} FROM pg_database WHERE datname 
 """
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
+_VERIFIERS_BY_NAME = """
+SELECT array_agg(oid::int8), array_agg(rolpassword) FROM pg_authid WHERE rolname::text = ANY(%s::text[])
+"""
 
 # A login can give itself settings of up to a gigabyte, which the server cannot send, so long values are truncated.
 _ROLES = """
@@ -180,7 +186,6 @@ class _ServerRow(NamedTuple):
     full_version: str
     database: str
     database_oid: int
-    can_read_identifier: bool
     in_recovery: bool
     session_user: int
     current_user: int
@@ -202,7 +207,14 @@ class _ServerRow(NamedTuple):
 
 
 def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
-    """Return a snapshot of the cluster without any schema objects, in at most three round trips.
+    """Return the result of ``query_cluster``."""
+    return read(connection, query_cluster(connection, databases, verifiers_of))
+
+
+def query_cluster(
+    connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()
+) -> Reader[Snapshot]:
+    """Return a snapshot of the cluster without any schema objects. Only verifiers can take a further round trip.
 
     Args:
         connection: A connection with an open transaction.
@@ -214,17 +226,20 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     codec = _find_codec(connection)
     text = _AS_HEX if codec else "{}"
     columns = {"comment": "d.description", "item": _SHORTENED_ITEM, "provider": "provider", "label": "label"}
-    server_rows, role_rows, membership_rows, setting_rows, schema_rows, database_rows = fetch(
-        connection,
-        [
-            (_SERVER, ()),
-            (_ROLES.format_map({name: text.format(column) for name, column in columns.items()}), ()),
-            (_MEMBERSHIPS.format(options=option_columns), ()),
-            (_ROLE_SETTINGS, ()),
-            (_SCHEMAS, ()),
-            (_DATABASES, (sorted(databases),)),
-        ],
-    )
+    queries: list[Query] = [
+        (_SERVER, ()),
+        (_ROLES.format_map({name: text.format(column) for name, column in columns.items()}), ()),
+        (_MEMBERSHIPS.format(options=option_columns), ()),
+        (_ROLE_SETTINGS, ()),
+        (_SCHEMAS, ()),
+        (_DATABASES, (sorted(databases),)),
+        SYSTEM_IDENTIFIER,
+    ]
+    if verifiers_of:
+        # Other names may not be representable in the database's encoding.
+        queries.append(Restricted(_VERIFIERS_BY_NAME, (list(filter(str.isascii, verifiers_of)),), "verifiers"))
+    rows = yield queries
+    server_rows, role_rows, membership_rows, setting_rows, schema_rows, database_rows, identifier_rows = rows[:7]
     server = _ServerRow(*server_rows[0])
     roles = {row[0]: _decode_role(row, codec) for row in role_rows}
     role_settings: dict[int, dict[int, int]] = {}
@@ -236,7 +251,10 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     for oid, name, owner, explicit, acl in schema_rows:
         schemas[oid] = Schema(oid, name, owner, decode_acl(acl, explicit))
 
-    system_identifier, verifiers = _read_restricted(connection, server, roles, verifiers_of)
+    system_identifier = identifier_rows[0][0] if identifier_rows else ""
+    verifiers = None
+    if verifiers_of and server.can_read_verifiers:
+        verifiers = _complete_verifiers(connection, rows[-1], roles, set(verifiers_of))
     return Snapshot(
         server=_decode_server(server, version, system_identifier),
         roles=roles,
@@ -276,21 +294,19 @@ def _decode_memberships(rows: Iterable[Sequence[Any]], roles: Iterable[int]) -> 
     return tuple(memberships)
 
 
-def _read_restricted(
-    connection: Connection, server: _ServerRow, roles: Mapping[int, Role], verifiers_of: Sequence[str]
-) -> tuple[str, dict[int, str | None] | None]:
-    """Return the system identifier and the verifiers. If unreadable, they are empty and None, respectively."""
-    system_identifier = ""
-    if server.can_read_identifier:
-        system_identifier = fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0][0][0]
-    if not (verifiers_of and server.can_read_verifiers):
-        return system_identifier, None
+def _complete_verifiers(
+    connection: Connection, by_name: Rows, roles: Mapping[int, Role], names: Collection[str]
+) -> dict[int, str | None] | None:
+    """Return the verifiers of the named roles by OID, given the rows of ``_VERIFIERS_BY_NAME``, or None if unreadable.
 
-    # Query by OID, because a name in the manifest may not be representable in the database's encoding. Even if none of
-    # the roles exists yet, the answer decides whether their passwords need fingerprints.
-    wanted = set(verifiers_of)
-    rows = fetch_optional(connection, (_VERIFIERS, ([role.oid for role in roles.values() if role.name in wanted],)))
-    return system_identifier, None if rows is None else dict(rows)
+    Even if none of the roles exists yet, the answer decides whether their passwords need fingerprints.
+    """
+    wanted = {role.oid for role in roles.values() if role.name in names}
+    for oids, verifiers in by_name:
+        if set(oids or ()) == wanted:
+            return dict(zip(oids or (), verifiers or ()))
+    rows = fetch_optional(connection, (_VERIFIERS, (sorted(wanted),)))
+    return None if rows is None else dict(rows)
 
 
 def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Server:
@@ -352,11 +368,15 @@ def _decode_config(items: Sequence[str] | None) -> dict[str, str]:
     return config
 
 
-def read_identity(db: Database) -> Identity:
-    """Identify the cluster and the database, in a transaction of its own."""
-    with db.transaction(read_only=True) as transaction:
-        identifier = SYSTEM_IDENTIFIER if transaction.can_read_identifier else "SELECT ''"
-        (row,), ((system_identifier,),) = fetch(db.connection, [(_IDENTITY, ()), (identifier, ())])
+def read_identity(db: Database, read_first: Callable[[Connection], None] = lambda _connection: None) -> Identity:
+    """Identify the cluster and the database, in a transaction of its own.
+
+    A task's first transaction needs two round trips for that, so the first can serve ``read_first`` at no cost.
+    """
+    with db.read_only():
+        read_first(db.connection)
+        (row,), identifier_rows = fetch(db.connection, [(_IDENTITY, ()), SYSTEM_IDENTIFIER])
+    system_identifier = identifier_rows[0][0] if identifier_rows else ""
     database, database_oid, clock, instance = row
     return Identity(system_identifier, database, database_oid, from_microseconds(clock), Instance(*instance))
 

@@ -72,8 +72,8 @@ class Activity:
             text = f"{current._database}: {text}"
         if self._position:
             text += f" (database {self._position})"
-        total = self._total
+        total = current._total
         if total:
             noun = "statement" if total == 1 else "statements"
-            text += f", {self._done:,} of {total:,} {noun} done"
+            text += f", {current._done:,} of {total:,} {noun} done"
         return text

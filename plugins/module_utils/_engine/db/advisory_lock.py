@@ -68,13 +68,16 @@ def acquire_advisory_lock(db: Database) -> None:
     it, a run is still correct but may need more retries. The run therefore continues with a warning if the holder
     could not be running this collection, or if an untrusted holder exceeds ``lock_timeout``.
 
-    The lock ends with the transaction, so it works through a pooler. If it is free, this takes one round trip.
+    The lock ends with the transaction, so it works through a pooler. If it is free, this takes one round trip,
+    which also begins the transaction. A transaction that cannot write, as on a standby, takes no lock.
 
     Raises:
         Failure: A superuser or the admin login has held the lock for longer than ``lock_timeout``.
     """
-    (((acquired,),),) = fetch(db.connection, [(TRY_ADVISORY_LOCK, ())])
-    if acquired:
+    (rows,) = fetch(
+        db.connection, [(f"{TRY_ADVISORY_LOCK} WHERE current_setting('transaction_read_only') = 'off'", ())]
+    )
+    if rows != [(False,)]:
         return
 
     holders = _read_holders(db.connection)

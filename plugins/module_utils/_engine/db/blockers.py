@@ -94,15 +94,17 @@ class Blocker(NamedTuple):
 
 
 @contextmanager
-def watch_blockers(db: Database, process: int, find_reason: Callable[[Blocker], str | None]) -> Iterator[None]:
+def watch_blockers(
+    db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None]
+) -> Iterator[None]:
     """Watch a session's lock waits while the block runs, and name the blockers if it fails with ``lock_timeout``.
 
     Args:
         db: The watched connection.
-        process: The server process of that connection. Behind a pooler, this differs from its backend_pid.
+        get_process: Returns ``Transaction.process`` for that connection, without using it.
         find_reason: Returns why a blocker may be terminated, or None if it must not be.
     """
-    watcher = _Watcher(db, process, find_reason)
+    watcher = _Watcher(db, get_process, find_reason)
     watcher.start()
     try:
         yield
@@ -131,13 +133,15 @@ def terminate_catalog_lockers(db: Database, roles: Container[str | None], reason
 
 
 class _Watcher(threading.Thread):
-    def __init__(self, db: Database, process: int, find_reason: Callable[[Blocker], str | None]) -> None:
+    def __init__(
+        self, db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None]
+    ) -> None:
         super().__init__(daemon=True)
         self.blockers: list[Blocker] = []
         self._db = db
         # The thread must not touch the watched connection, which is busy.
         self._database_name = db.connection.info.dbname
-        self._process = process
+        self._get_process = get_process
         self._find_reason = find_reason
         self._finished = threading.Event()
         self._terminating = threading.Lock()
@@ -161,7 +165,7 @@ class _Watcher(threading.Thread):
 
     def _poll(self, observer: Database, previous: set[int]) -> set[int]:
         """Return the blocking processes. Only those that also blocked in the ``previous`` poll can be terminated."""
-        (rows,) = fetch(observer.connection, [(_BLOCKERS, (self._process,))])
+        (rows,) = fetch(observer.connection, [(_BLOCKERS, (self._get_process(),))])
         current = [Blocker(*row) for row in rows]
         self.blockers = current or self.blockers
         reasons = {}

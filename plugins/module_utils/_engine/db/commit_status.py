@@ -11,18 +11,18 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from .queries import SYSTEM_IDENTIFIER, Reader, fetch, fetch_optional
+from .queries import SYSTEM_IDENTIFIER, Reader, Restricted, fetch
 
-_TRANSACTION_ID = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text"
+_TRANSACTION = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text, pg_catalog.pg_is_in_recovery()"
 
-# A query fails as a whole if it lacks EXECUTE on any of its functions, so the privileges are checked first.
-_IDENTITY_PRIVILEGES = """
-SELECT pg_catalog.pg_is_in_recovery(),
-       pg_catalog.has_function_privilege('pg_catalog.pg_control_system()', 'EXECUTE'),
-       pg_catalog.has_function_privilege('pg_catalog.pg_walfile_name(pg_catalog.pg_lsn)', 'EXECUTE')
-           AND pg_catalog.has_function_privilege('pg_catalog.pg_current_wal_lsn()', 'EXECUTE')
-"""
-_TIMELINE = "SELECT pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)"
+_TIMELINE = Restricted(
+    """
+    SELECT pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)
+    WHERE NOT pg_catalog.pg_is_in_recovery()
+    """,
+    (),
+    "timeline",
+)
 
 # Without pg_read_all_stats, a login sees the WAL senders but not their sync_state.
 _HAS_SYNCHRONOUS_STANDBY = """
@@ -65,19 +65,9 @@ def read_transaction_status(connection: Connection, transaction_id: str) -> str 
 
 
 def read_transaction(connection: Connection) -> TransactionIdentity:
-    """Return the identity of the open transaction, in up to three round trips."""
-    id_rows, privilege_rows = fetch(connection, [(_TRANSACTION_ID, ()), (_IDENTITY_PRIVILEGES, ())])
-    transaction_id = id_rows[0][0]
-    in_recovery, can_read_identifier, can_read_timeline = privilege_rows[0]
-    if in_recovery:
-        return TransactionIdentity(transaction_id, None)
-
-    rows = []
-    if can_read_identifier:
-        rows += fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0]
-    if can_read_timeline:
-        rows += fetch_optional(connection, (_TIMELINE, ())) or ()
-    return TransactionIdentity(transaction_id, tuple(str(value) for (value,) in rows))
+    """Return the identity of the open transaction."""
+    ((transaction_id, in_recovery),), *rows = fetch(connection, [(_TRANSACTION, ()), SYSTEM_IDENTIFIER, _TIMELINE])
+    return TransactionIdentity(transaction_id, None if in_recovery else tuple(row[0][0] for row in rows if row))
 
 
 def has_synchronous_standby(connection: Connection) -> bool:

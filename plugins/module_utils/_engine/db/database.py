@@ -14,12 +14,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ..common.address import Address
-from ..common.driver import Connection, psycopg
+from ..common.driver import Connection
 from ..common.findings import Finding
+from .batch import close, get_channel, roll_back
 from .connection import connect, get_address, get_server_address
 from .journal import Journal
 from .settings import ConnectionSettings
-from .transaction import Transaction, begin, rolled_back_on_exit
+from .transaction import Transaction, rolled_back_on_exit
 
 
 @dataclass(frozen=True)
@@ -58,13 +59,22 @@ class Database:
         """Like ``open``, but on the same server, whichever one the options would select now."""
         connection = connect(login, journal.redactor.mask_secrets, server=self._server_address)
         address = self.address.with_database(connection.info.dbname)
-        return replace(self, connection=connection, login=login, journal=journal, address=address)
+        return replace(self._adopt(connection), login=login, journal=journal, address=address)
 
     def __enter__(self) -> Database:
         return self
 
     def __exit__(self, *_exception: object) -> None:
-        self.connection.close()
+        self.close()
+
+    def close(self) -> None:
+        """Close the connection, unless it is closed already."""
+        close(self.connection)
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether the latest transaction has reached the server. If not, repeating it is harmless."""
+        return get_channel(self.connection).has_begun
 
     def connect_to(self, name: str) -> Database:
         """Connect to a database of the same server, even if the host name resolves to several servers.
@@ -91,7 +101,11 @@ class Database:
         return self._connect()
 
     def _connect(self, **target: Any) -> Database:
-        return replace(self, connection=connect(self.login, self.journal.redactor.mask_secrets, **target))
+        return self._adopt(connect(self.login, self.journal.redactor.mask_secrets, **target))
+
+    def _adopt(self, connection: Connection) -> Database:
+        get_channel(connection).privileges = get_channel(self.connection).privileges
+        return replace(self, connection=connection)
 
     def with_settings(self, **changes: Any) -> Database:
         """Return a view of the same connection with some fields of ``ConnectionSettings`` replaced."""
@@ -107,8 +121,8 @@ class Database:
         Raises:
             Failure: The server reported an error, the connection was lost, or a signal arrived.
         """
-        with rolled_back_on_exit(self.connection):
-            yield begin(self.connection, self.settings, read_only=read_only)
+        with rolled_back_on_exit(self.connection, read_only=read_only):
+            yield Transaction(self.connection, self.settings, read_only=read_only)
 
     @contextmanager
     def read_only(self) -> Iterator[None]:
@@ -117,8 +131,7 @@ class Database:
         Raises:
             Failure: The server reported an error, the connection was lost, or a signal arrived.
         """
-        if self.connection.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
-            self.connection.execute("ROLLBACK")
+        roll_back(self.connection)
         with self.transaction(read_only=True):
             yield
 

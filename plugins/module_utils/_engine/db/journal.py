@@ -45,7 +45,7 @@ class Journal:
     def fork(self) -> Journal:
         """Return an empty journal for another thread, which has the same secrets and signals."""
         forked = Journal(self.redactor, self.undo_log)
-        forked.signals = self.signals
+        forked.signals = self.signals.fork()
         return forked
 
     def merge(self, forked: Journal) -> None:

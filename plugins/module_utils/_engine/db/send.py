@@ -10,13 +10,13 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.findings import Finding, truncate_text
-from .signals import preserve_interruption
+from .batch import Command, get_channel, run_batch
 
 #: serialization_failure, which includes recovery conflicts on a standby, and deadlock_detected.
 _CONFLICTS = frozenset({"40001", "40P01"})
@@ -56,7 +56,7 @@ MAX_STATEMENT_LENGTH = 200
 
 
 class _Query(NamedTuple):
-    text: bytes
+    command: Command
     is_check: bool
 
 
@@ -174,8 +174,8 @@ def send(
     checks: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
     on_done: Callable[[], None] | None = None,
-) -> Any:
-    """Send statements in one round trip, and return libpq's result of the last one.
+) -> None:
+    """Send statements in one round trip.
 
     Args:
         connection: The connection.
@@ -191,107 +191,39 @@ def send(
         Failure: The server rejected a statement, and skipped the rest.
     """
     completed = 0
-    last = None
-    first_error: psycopg.Error | None = None
     queue = _encode(sql, replaced or {}, checks or {})
-    texts = [query.text for query in queue]
+    channel = get_channel(connection)
 
     def forward_notice(diagnostic: Any) -> None:
-        if completed < len(sql):
+        if channel.opening is None and completed < len(sql):
             on_notice(sql[completed], diagnostic)
 
-    def record_result(error: psycopg.Error | None) -> None:
-        nonlocal completed, first_error
-        first_error = first_error or error
-        if first_error is None and not queue.popleft().is_check:
+    def record_result(_result: Any) -> None:
+        nonlocal completed
+        if not queue.popleft().is_check:
             completed += 1
             if on_done is not None:
                 on_done()
 
     connection.add_notice_handler(forward_notice)
     try:
-        if psycopg.Pipeline.is_supported():
-            # If a signal ends the run, this cancels the running statement.
-            with preserve_interruption():
-                last = connection.wait(_run_pipeline(connection, texts, record_result, flush_each=on_done is not None))
-        else:
-            for text in texts:
-                last = connection.cursor().execute(text).pgresult
-                record_result(None)
-        if first_error is not None:
-            raise first_error
+        run_batch(connection, [query.command for query in queue], record_result, flush_each=on_done is not None)
     except psycopg.Error as exc:
         statement = sql[completed] if completed < len(sql) else None
         planned_sql = list(sql) if plan else None
         raise failure_from_error(exc, connection, statement, planned_sql) from None
     finally:
         connection.remove_notice_handler(forward_notice)
-    return last
 
 
 def _encode(sql: Sequence[str], replaced: Mapping[str, str], checks: Mapping[str, str]) -> deque[_Query]:
     queries: deque[_Query] = deque()
     for statement in sql:
         if statement in checks:
-            queries.append(_Query(checks[statement].encode(), is_check=True))
+            queries.append(_Query(Command(checks[statement].encode()), is_check=True))
         text = replaced.get(statement, statement)
-        queries.append(_Query(text.encode("utf-8", "surrogateescape"), is_check=False))
+        queries.append(_Query(Command(text.encode("utf-8", "surrogateescape")), is_check=False))
     return queries
-
-
-def _run_pipeline(
-    connection: Connection,
-    texts: Sequence[bytes],
-    record_result: Callable[[psycopg.Error | None], None],
-    *,
-    flush_each: bool,
-) -> Generator[Any, Any, Any]:
-    """Send statements in one round trip, as a generator for ``Connection.wait``, and return the last result.
-
-    psycopg's own pipeline mode processes several results at once, so it cannot tell which statement raised a notice.
-
-    Args:
-        connection: The connection.
-        texts: The encoded statements.
-        record_result: Called for each statement in turn, with its error or None. The statements that the server skips
-            after an error get the same error.
-        flush_each: Whether the server sends each result at once. Otherwise, it buffers hundreds of them.
-
-    Raises:
-        psycopg.Error: The connection was lost.
-    """
-    pgconn = connection.pgconn
-    status = psycopg.pq.ExecStatus
-    wait = psycopg.waiting.Wait
-    pgconn.enter_pipeline_mode()
-    for text in texts:
-        pgconn.send_query_params(text, None)
-        if flush_each:
-            pgconn.send_flush_request()
-    pgconn.pipeline_sync()
-    error: psycopg.Error | None = None
-    last = None
-    done = False
-    while not done:
-        # Read results while sending, or both sides could block on full buffers.
-        unsent = pgconn.flush()
-        ready = yield wait.RW if unsent else wait.R
-        if not ready & psycopg.waiting.Ready.R:
-            continue
-        pgconn.consume_input()
-        # Once is_busy() is false, libpq has delivered the notices that precede the next result, and only those.
-        while not done and not pgconn.is_busy():
-            result = pgconn.get_result()
-            if result is None:
-                record_result(error)
-            elif result.status == status.PIPELINE_SYNC:
-                done = True
-            elif result.status == status.FATAL_ERROR:
-                error = psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
-            else:
-                last = result
-    pgconn.exit_pipeline_mode()
-    return last
 
 
 def _find_manifest_hint(exc: psycopg.Error, message: str) -> str | None:

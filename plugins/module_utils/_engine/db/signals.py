@@ -31,21 +31,6 @@ class Interrupted(KeyboardInterrupt):
 
 
 @contextmanager
-def preserve_interruption() -> Iterator[None]:
-    """Propagate the original exception if a pipeline in the block is interrupted.
-
-    After canceling the statement, old psycopg versions resume the pipeline's generator with None, which raises a
-    TypeError instead.
-    """
-    try:
-        yield
-    except TypeError as error:
-        if isinstance(error.__context__, KeyboardInterrupt):
-            raise error.__context__ from None
-        raise
-
-
-@contextmanager
 def restoring_handlers() -> Iterator[None]:
     """Give the signals their current handlers again after the block, which can run tasks."""
     numbers = [getattr(signal, name) for name in _NAMES if hasattr(signal, name)]
@@ -66,7 +51,13 @@ class Signals:
     def __init__(self) -> None:
         self._numbers: list[int] = []
         self._raising = True
-        self._interrupted: Interrupted | None = None
+        self._received: list[Interrupted] = []
+
+    def fork(self) -> Signals:
+        """Return a view for another thread, in which only ``defer``, ``resume`` and ``check`` raise ``Interrupted``."""
+        forked = Signals()
+        forked._received = self._received
+        return forked
 
     @contextmanager
     def handled(self) -> Iterator[None]:
@@ -92,7 +83,12 @@ class Signals:
     @property
     def failure(self) -> Failure | None:
         """The failure to report, if a signal has asked the task to stop."""
-        return None if self._interrupted is None else self._interrupted.failure
+        return self._received[-1].failure if self._received else None
+
+    @property
+    def are_deferred(self) -> bool:
+        """Whether a COMMIT may have been sent. If this is false after a signal, none will be."""
+        return not self._raising
 
     def restore(self) -> None:
         """Give the signals that ``ignore`` has disabled their default action, so that another task can listen."""
@@ -117,15 +113,20 @@ class Signals:
         self._raising = True
         self._raise_pending()
 
+    def check(self) -> None:
+        """Raise ``Interrupted`` if a signal has arrived, unless signals are deferred."""
+        if self._raising:
+            self._raise_pending()
+
     def _raise_pending(self) -> None:
-        if self._interrupted is not None:
-            raise self._interrupted
+        if self._received:
+            raise self._received[-1]
 
     def find_cause(self, failure: Failure) -> Failure:
         """Return the failure, or the signal that caused it: psycopg turns some interruptions into connection errors."""
-        if not self._raising or self._interrupted is None or failure.code not in ("connection_failed", "server_error"):
+        if not self._raising or failure.code not in ("connection_failed", "server_error"):
             return failure
-        return self._interrupted.failure
+        return self.failure or failure
 
     def ignore(self) -> None:
         """Ignore signals, so that the caller can write the result. ``restoring_handlers`` reverses this."""
@@ -133,11 +134,10 @@ class Signals:
             signal.signal(number, signal.SIG_IGN)
 
     def _record(self, number: int, _frame: Any) -> None:
-        self._interrupted = Interrupted(signal.Signals(number).name)
+        self._received.append(Interrupted(signal.Signals(number).name))
 
     def _handle(self, number: int, frame: Any) -> None:
         for each in self._numbers:
             signal.signal(each, signal.SIG_DFL)
         self._record(number, frame)
-        if self._raising:
-            self._raise_pending()
+        self.check()

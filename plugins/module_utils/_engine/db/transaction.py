@@ -10,13 +10,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import NamedTuple
+from typing import Any
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..model.session_settings import compose_pinned_settings, compose_set_role, compose_timeouts
-from .send import CATALOG_ACCESS_HINT, failure_from_error, send
+from .batch import Opening, get_channel, roll_back, run_batch
+from .queries import PRIVILEGES
+from .send import CATALOG_ACCESS_HINT, failure_from_error
 from .settings import ConnectionSettings
 from .signals import Interrupted
 
@@ -27,10 +29,15 @@ SELECT set_config('client_connection_check_interval', '2s', true)
 WHERE version() ~ 'linux' AND current_setting('client_connection_check_interval', true) IS NOT NULL
 """
 
-_DESCRIBE_TRANSACTION = """
-SELECT current_setting('transaction_read_only'), pg_backend_pid(),
-       has_function_privilege('pg_control_system()', 'EXECUTE')
+_DESCRIBE_TRANSACTION = f"""
+SELECT current_setting('transaction_read_only'), pg_backend_pid(), {", ".join(PRIVILEGES.values())}
 """
+
+# The whole plan is based on one snapshot.
+_READING = "REPEATABLE READ READ ONLY"
+# Verification must see the changes that other sessions commit while the plan runs.
+_WRITING = "READ COMMITTED READ WRITE"
+_WRITING_ON_STANDBY = "READ COMMITTED READ ONLY"
 
 #: How a standby rejects BEGIN READ WRITE (check_transaction_read_only in variable.c).
 _FEATURE_NOT_SUPPORTED = "0A000"
@@ -46,65 +53,82 @@ _IDLE_TIMEOUT_HINT = (
 )
 
 
-class Transaction(NamedTuple):
-    """Facts about a transaction that has just begun.
+class Transaction:
+    """A transaction with fixed settings, which begins in the round trip of the connection's next batch.
+
+    That batch raises ``Failure`` if the connection was lost, or the login cannot read the catalogs or switch to
+    ``session_role``. It also takes the snapshot of a read-only transaction.
 
     Attributes:
-        writable: Whether it can write. Only a rejected BEGIN reliably identifies a standby, because a pooler reports
-            the server's state from the time when the pooler connected.
-        process: The process ID of its session. Behind a pooler, this can differ for each transaction.
-        can_read_identifier: Whether it can run the query ``SYSTEM_IDENTIFIER``.
+        process: The process ID of its session, or 0 until it has begun. Behind a pooler, this can differ for each
+            transaction.
     """
 
-    writable: bool
-    process: int
-    can_read_identifier: bool
+    def __init__(self, connection: Connection, settings: ConnectionSettings, *, read_only: bool) -> None:
+        self.process = 0
+        self._writable = False
+        self._connection = connection
+        self._settings = settings
+        self._open(_READING if read_only else _WRITING)
 
+    def is_writable(self) -> bool:
+        """Return whether it can write, which begins it if necessary.
 
-def begin(connection: Connection, settings: ConnectionSettings, *, read_only: bool) -> Transaction:
-    """Begin a transaction with fixed settings, in one round trip (three on a standby).
+        Only a rejected BEGIN reliably identifies a standby, because a pooler reports the server's state from the time
+        when the pooler connected.
+        """
+        self._begin_now()
+        return self._writable
 
-    Raises:
-        Failure: The connection was lost, or the login cannot read the catalogs or switch to ``session_role``.
-    """
-    if read_only:
-        # The whole plan is based on one snapshot.
-        return _begin(connection, settings, "REPEATABLE READ READ ONLY")
-    try:
-        # Verification must see the changes that other sessions commit while the plan runs.
-        return _begin(connection, settings, "READ COMMITTED READ WRITE")
-    except Failure as failure:
-        if failure.sqlstate != _FEATURE_NOT_SUPPORTED:
-            raise
-        connection.execute("ROLLBACK")
-        return _begin(connection, settings, "READ COMMITTED READ ONLY")
+    def is_pooled(self) -> bool:
+        """Return whether it runs through a connection pooler, which begins it if necessary."""
+        self._begin_now()
+        # A pooler invents the process ID that it announces to a client.
+        return self.process != self._connection.info.backend_pid
 
+    def _begin_now(self) -> None:
+        if not self.process:
+            run_batch(self._connection, [], lambda _result: None)
 
-def _begin(connection: Connection, settings: ConnectionSettings, characteristics: str) -> Transaction:
-    major_version = connection.info.server_version // 10000
-    sql_ascii = connection.info.parameter_status("server_encoding") == "SQL_ASCII"
-    statements = [
-        f"BEGIN ISOLATION LEVEL {characteristics}",
-        *compose_pinned_settings(major_version, sql_ascii=sql_ascii),
-        compose_set_role(settings.session_role),
-        *compose_timeouts(settings.statement_timeout, settings.lock_wait),
-        _DETECT_LOST_CLIENT,
-        _DESCRIBE_TRANSACTION,
-    ]
-    try:
-        result = send(connection, statements)
-    except Failure as failure:
+    def _open(self, characteristics: str) -> None:
+        channel = get_channel(self._connection)
+        channel.has_begun = False
+        info = self._connection.info
+        sql_ascii = info.parameter_status("server_encoding") == "SQL_ASCII"
+        statements = [
+            f"BEGIN ISOLATION LEVEL {characteristics}",
+            *compose_pinned_settings(info.server_version // 10000, sql_ascii=sql_ascii),
+            compose_set_role(self._settings.session_role),
+            *compose_timeouts(self._settings.statement_timeout, self._settings.lock_wait),
+            _DETECT_LOST_CLIENT,
+            _DESCRIBE_TRANSACTION,
+        ]
+
+        def handle_error(error: psycopg.Error, statement: str) -> None:
+            if characteristics != _WRITING or error.sqlstate != _FEATURE_NOT_SUPPORTED:
+                raise self._explain(failure_from_error(error, self._connection, statement)) from None
+            roll_back(self._connection)
+            self._open(_WRITING_ON_STANDBY)
+
+        channel.opening = Opening(statements, self._note_description, handle_error)
+
+    def _note_description(self, result: Any) -> None:
+        read_only, process, *granted = (result.get_value(0, column) for column in range(result.nfields))
+        self._writable = read_only == b"off"
+        self.process = int(process)
+        privileges = frozenset(name for name, value in zip(PRIVILEGES, granted) if value == b"t")
+        get_channel(self._connection).privileges = privileges
+
+    def _explain(self, failure: Failure) -> Failure:
+        session_role = self._settings.session_role
         if failure.code == "connection_failed":
-            raise failure.with_hint(_IDLE_TIMEOUT_HINT) from None
+            return failure.with_hint(_IDLE_TIMEOUT_HINT)
         switching_role = "SET LOCAL ROLE" in (failure.statement or "")
         if failure.code == "insufficient_privilege" and not switching_role:
-            raise failure.with_hint(CATALOG_ACCESS_HINT) from None
-        if settings.session_role and failure.sqlstate in _SET_ROLE_ERRORS:
-            problem = _describe_set_role_error(settings.session_role, failure)
-            raise failure.as_problem(problem) from None
-        raise
-    read_only, process, can_read_identifier = (result.get_value(0, column) for column in range(3))
-    return Transaction(read_only == b"off", int(process), can_read_identifier == b"t")
+            return failure.with_hint(CATALOG_ACCESS_HINT)
+        if session_role and failure.sqlstate in _SET_ROLE_ERRORS:
+            return failure.as_problem(_describe_set_role_error(session_role, failure))
+        return failure
 
 
 def _describe_set_role_error(role: str, failure: Failure) -> Finding:
@@ -129,20 +153,11 @@ def translate_errors(connection: Connection) -> Iterator[None]:
 
 
 @contextmanager
-def rolled_back_on_exit(connection: Connection) -> Iterator[None]:
+def rolled_back_on_exit(connection: Connection, *, read_only: bool) -> Iterator[None]:
     """Roll back any transaction that the block leaves open, and translate errors as ``translate_errors`` does."""
     try:
         with translate_errors(connection):
             yield
     finally:
-        _roll_back(connection)
-
-
-def _roll_back(connection: Connection) -> None:
-    if connection.closed or connection.info.transaction_status == psycopg.pq.TransactionStatus.IDLE:
-        return
-    try:
-        connection.execute("ROLLBACK")
-    except psycopg.Error:
-        # The server rolls back when it notices that the connection is gone.
-        connection.close()
+        # The task's next transaction, on any connection, must not meet the locks of one that could write.
+        roll_back(connection, wait=not read_only)

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 
 from ..db.database import Database
 from ..db.send import run_plan
+from ..db.transaction import Transaction
 from ..model.changes import Change
 from ..model.options import Mode, Options
 from ..output.outcome import Outcome
@@ -53,7 +54,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     db.journal.signals.resume()
 
     with db.transaction(read_only=not options.mode.writes) as transaction:
-        assumed = _establish_starting_point(db, goal, options, progress, writable=transaction.writable)
+        assumed = _establish_starting_point(db, transaction, goal, options, progress)
         inspection = inspect_database(db, store, goal, assumed, options, progress)
         proposal = plan_changes(db, store, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
@@ -78,13 +79,15 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
 
 
 def _establish_starting_point(
-    db: Database, goal: Goal, options: Options, progress: Progress, *, writable: bool
+    db: Database, transaction: Transaction, goal: Goal, options: Options, progress: Progress
 ) -> Sequence[Change]:
     """Wait for other runs, and return the uncommitted changes that the snapshot has to simulate."""
     assumed = options.planning.assumed
-    if not writable:
+    if not options.mode.writes:
         return assumed.changes
     goal.wait_for_other_runs(db, progress)
+    if not transaction.is_writable():
+        return assumed.changes
     if assumed.sql:
         # A trial apply has rolled back its expiry plan, but its main plan builds on it.
         run_plan(db.connection, assumed.sql, {})

@@ -8,14 +8,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import time
+from collections import deque
+from collections.abc import Sequence
+from contextlib import suppress
 
 from ..catalog.databases import list_connectable, list_searchable
 from ..common.failure import Failure
 from ..common.findings import Finding, join_names
 from ..common.privileges import STORE_SCHEMA
+from ..db.background import MAX_VISITS, SLOT_DELAY, Background
 from ..db.database import Database
-from ..db.queries import fetch
+from ..db.queries import Rows, fetch
 from ..model.records import StoreStatus
 from .schema import VERSION_TABLE
 from .trust import UNUSABLE
@@ -28,7 +32,7 @@ WHERE nspname = '{STORE_SCHEMA}' AND relname = '{VERSION_TABLE}'
 
 
 class OtherStores:
-    """The result of a search, which opens one connection at a time.
+    """The result of a search.
 
     Args:
         db: The managed database, with an open transaction.
@@ -46,30 +50,15 @@ class OtherStores:
         self.skipped: list[str] = []
         self._state_db = status.database
         connectable = list_connectable(db.connection)
-        for name in list_searchable(db.connection):
-            if name == status.database and status.reachable:
-                continue
-            if name in connectable:
-                self._look_in(db, name, status.trusted_by_name)
-            else:
+        names = [name for name in list_searchable(db.connection) if name != status.database or not status.reachable]
+        owners = _read_owners(db, [name for name in names if name in connectable])
+        for name in names:
+            if name not in owners:
                 self.skipped.append(name)
-
-    def _look_in(self, db: Database, name: str, trusted: Collection[str]) -> None:
-        if name == db.connection.info.dbname:
-            # A pooler may have only one connection to it.
-            (rows,) = fetch(db.connection, [(_OWNER, ())])
-        else:
-            try:
-                with db.connect_to(name) as other, other.read_only():
-                    (rows,) = fetch(other.connection, [(_OWNER, ())])
-            except Failure:
-                db.journal.signals.resume()  # Raises if the failure came from a signal.
-                self.skipped.append(name)
-                return
-        for owner, is_administrator in rows:
-            self.found.append(name)
-            if is_administrator or owner in trusted:
-                self.genuine.append(name)
+            for owner, is_administrator in owners.get(name, ()):
+                self.found.append(name)
+                if is_administrator or owner in status.trusted_by_name:
+                    self.genuine.append(name)
 
     def list_problems(self) -> list[Finding]:
         """Return a problem if the cluster has its store elsewhere."""
@@ -89,3 +78,37 @@ class OtherStores:
         message = f"could not look for a state store in databases that refuse the login: {join_names(self.skipped)}"
         hint = "If one of them has the cluster's store, set state_db to it, and let the login connect."
         return [Finding.warning("state_store_unchecked", message, objects=self.skipped, hint=hint)]
+
+
+def _read_owners(db: Database, names: Sequence[str]) -> dict[str, Rows]:
+    """Return the rows of ``_OWNER`` for each database that can be read.
+
+    A thread stops at its first failure, which a connection limit may have caused. The rest is then read in order.
+    """
+    owners = {}
+    own = db.connection.info.dbname
+    if own in names:
+        # A pooler may have only one connection to it.
+        (owners[own],) = fetch(db.connection, [(_OWNER, ())])
+
+    def look_in(name: str) -> bool:
+        with suppress(Failure), db.connect_to(name) as other, other.read_only():
+            (owners[name],) = fetch(other.connection, [(_OWNER, ())])
+        return name in owners
+
+    def work() -> None:
+        with suppress(IndexError):
+            while db.journal.signals.failure is None and look_in(waiting.popleft()):
+                pass
+
+    waiting = deque(name for name in names if name != own)
+    if len(waiting) > 1:
+        for thread in [Background(work) for _number in range(min(MAX_VISITS, len(waiting)))]:
+            thread.result()
+        if len(owners) < len(names):
+            time.sleep(SLOT_DELAY)
+    for name in names:
+        db.journal.signals.resume()
+        if name not in owners and not look_in(name):
+            db.journal.signals.resume()  # Raises if the failure came from a signal.
+    return owners

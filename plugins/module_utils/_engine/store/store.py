@@ -21,13 +21,15 @@ from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
+from ..db.background import Background
+from ..db.batch import close, get_channel
 from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
 from ..db.sealed import begin_sealing
 from ..db.send import concurrent_update, send
-from ..db.transaction import Transaction, begin, rolled_back_on_exit
+from ..db.transaction import Transaction, rolled_back_on_exit
 from ..model.records import Records, StoreStatus
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
@@ -58,15 +60,17 @@ class _Session:
     """The store's connection and what is known about it, which threads share.
 
     Attributes:
-        lock: Held while the store is read, which is all that other threads may do.
+        lock: Held during each transaction.
+        login: The login for the first transaction, until that begins.
         connection: None until it is needed.
         unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
         last_status: The status that the latest transaction found.
         others: The result of ``find_elsewhere``.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, login: Background[Database] | None) -> None:
         self.lock = threading.RLock()
+        self.login = login
         self.connection: Connection | None = None
         self.unavailable: StoreStatus | None = None
         self.last_status: StoreStatus | None = None
@@ -85,17 +89,30 @@ class Store:
         identity: The cluster and the database that the run reconciles.
         state_db: The database that holds the store.
         state_owner: A role that may own the store, besides superusers and the admin login.
+        login: A login to ``state_db`` that is already under way.
     """
 
-    def __init__(self, db: Database, identity: Identity, state_db: str, state_owner: str | None) -> None:
+    def __init__(
+        self,
+        db: Database,
+        identity: Identity,
+        state_db: str,
+        state_owner: str | None,
+        login: Background[Database] | None = None,
+    ) -> None:
         self._identity = identity
         self._managed = db
         self._database = state_db
         self._owner = state_owner
-        self._session = _Session()
+        self._session = _Session(login)
+
+    @property
+    def has_connected(self) -> bool:
+        """Whether the store has taken over the connection of ``login``."""
+        return self._session.login is None
 
     def share(self) -> Store:
-        """Return a store on the same connection, with which another thread can serve a database and read."""
+        """Return a store on the same connection, with which another thread can serve a database."""
         return copy(self)
 
     @contextmanager
@@ -113,10 +130,15 @@ class Store:
         session = self._session
         # After a signal, an abandoned thread may still use the connection, and closing it would crash libpq.
         if session.lock.acquire(blocking=False):
-            if session.connection is not None:
-                session.connection.close()
-                session.connection = None
+            connection, session.connection = session.connection, None
             session.lock.release()
+            if connection is not None:
+                close(connection)
+
+    def forget(self) -> None:
+        """Discard what earlier transactions have found out, so that the next use checks everything again."""
+        with self._session.lock:
+            self._session.unavailable = self._session.last_status = self._session.others = None
 
     def read(self, state: Snapshot | None = None) -> Records:
         """Return the current records. If the store is unusable, they are empty and their status says why.
@@ -224,39 +246,60 @@ class Store:
         """Begin a transaction and run the trust check in it. Anything uncommitted is rolled back afterward."""
         if writing and self._managed.settings.check_mode:
             raise RuntimeError("check mode must not write to the state store")
-        db, transaction = self._begin(writing=writing)
-        cluster = self._identity.system_identifier if transaction.can_read_identifier else ""
-        watching = watch_blockers(db, transaction.process, self._find_termination_reason)
-        try:
-            with watching, rolled_back_on_exit(db.connection):
-                status = check_store(db.connection, self._database, self._owner, db.settings.plan_for, cluster)
-                self._session.last_status = status
-                if writing:
-                    _raise_problem(status.read_problem or status.write_problem)
-                yield db, status
-        except Failure as failure:
-            action = "write to" if writing else "read"
-            message = f'could not {action} the state store in database "{self._database}": {failure.message}'
-            raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
+        with self._session.lock:
+            # The server or a pooler may have closed an earlier connection while it was idle.
+            is_new = False
+            while not is_new:
+                is_new = self._session.connection is None and self._session.login is None
+                db = self._connect()
+                transaction = Transaction(db.connection, db.settings, read_only=not writing)
+                try:
+                    with self._check(db, transaction, writing=writing) as status:
+                        yield db, status
+                    return
+                except Failure as failure:
+                    if transaction.process:
+                        action = "write to" if writing else "read"
+                        message = (
+                            f'could not {action} the state store in database "{self._database}": {failure.message}'
+                        )
+                        raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
+                    self.close()
+                    db.journal.signals.check()
+                    unreachable = self._describe_unreachable(failure)
+            raise unreachable
 
-    def _begin(self, *, writing: bool) -> tuple[Database, Transaction]:
+    @contextmanager
+    def _check(self, db: Database, transaction: Transaction, *, writing: bool) -> Iterator[StoreStatus]:
+        watching = watch_blockers(db, lambda: transaction.process, self._find_termination_reason)
+        with watching, rolled_back_on_exit(db.connection, read_only=not writing):
+            cluster = self._identity.system_identifier
+            status = check_store(db.connection, self._database, self._owner, db.settings.plan_for, cluster)
+            self._session.last_status = status
+            if writing:
+                _raise_problem(status.read_problem or status.write_problem)
+            yield status
+
+    def _connect(self) -> Database:
+        """Return the managed database with the store's connection, which is opened if necessary."""
         session = self._session
-        if session.connection is not None:
-            db = replace(self._managed, connection=session.connection)
+        if session.connection is not None and session.connection.closed:
+            session.connection = None
+        if session.connection is None:
+            login, session.login = session.login, None
             try:
-                return db, begin(db.connection, db.settings, read_only=not writing)
-            except Failure:
-                # The server or a pooler may have closed the connection while it was idle.
-                self.close()
-        try:
-            db = self._managed.connect_to(self._database)
+                db = login.result() if login else self._managed.connect_to(self._database)
+            except Failure as failure:
+                raise self._describe_unreachable(failure) from None
             session.connection = db.connection
-            return db, begin(db.connection, db.settings, read_only=not writing)
-        except Failure as failure:
-            self.close()
-            message = f'could not connect to the state store in database "{self._database}": {failure.message}'
-            hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
-            raise Failure(UNUSABLE, message, hint=hint) from None
+            # The login can have begun before these were known.
+            get_channel(db.connection).privileges = get_channel(self._managed.connection).privileges
+        return replace(self._managed, connection=session.connection)
+
+    def _describe_unreachable(self, failure: Failure) -> Failure:
+        message = f'could not connect to the state store in database "{self._database}": {failure.message}'
+        hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
+        return Failure(UNUSABLE, message, hint=hint)
 
     def _find_termination_reason(self, blocker: Blocker) -> str | None:
         """Allow terminating an untrusted role's explicit lock, which could otherwise stop every expiry."""

@@ -215,7 +215,7 @@ def check_store(
         database: The name of that database, for messages.
         state_owner: A role to trust in addition to superusers and the admin login.
         plan_for: The admin login, if a reviewer is connected. The ``write_problem`` then concerns the admin login.
-        cluster: The system identifier to expect, or an empty string if either connection cannot read it.
+        cluster: The system identifier to expect if this connection can read it, or an empty string if it is unknown.
 
     Raises:
         Failure: The connection leads to another cluster, as it can through a pooler.
@@ -224,7 +224,7 @@ def check_store(
     admin = plan_for or AdminLogin("")
     names = list(TABLES)
     queries: list[Query] = [
-        (SYSTEM_IDENTIFIER if cluster else "SELECT ''", ()),
+        SYSTEM_IDENTIFIER if cluster else ("SELECT ''", ()),
         (_ENVIRONMENT, (state_owner or "", admin.name, admin.current_user)),
         (_PUBLICATIONS, ()),
         (_OWNERS, ()),
@@ -233,8 +233,8 @@ def check_store(
         (_GRANTEES, (names,)),
         (_READERS, (REVIEWABLE_TABLES, list(PASSWORD_RECORD_COLUMNS))),
     ]
-    ((identifier,),), (row,), publications, *schema_rows = fetch(connection, queries)
-    if identifier != cluster:
+    identifiers, (row,), publications, *schema_rows = fetch(connection, queries)
+    if identifiers not in ([], [(cluster,)]):
         hint = "Set state_db to a database of this cluster."
         raise Failure(UNUSABLE, "the connection leads to another cluster", hint=hint)
 

@@ -60,8 +60,7 @@ class AccessInfoTask(Task):
         with self.connect(self.get_maintenance_database() if CLUSTER in policies else "") as connected:
             # In check mode, the store neither writes nor terminates a session that blocks it.
             db = connected.with_settings(check_mode=True)
-            identity = self.identify(db)
-            with self.open_store(db, identity) as store:
+            with self.open_store(db) as (identity, store):
                 if CLUSTER in policies:
                     self._report_cluster(db, store, identity)
                 else:

@@ -55,8 +55,7 @@ class ExportTask(Task):
         with self.connect(self.get_maintenance_database() if params["databases"] else "") as connected:
             # An export changes nothing, so it must not terminate a session that blocks the state store either.
             db = connected.with_settings(check_mode=True)
-            identity = self.identify(db)
-            with self.open_store(db, identity) as store:
+            with self.open_store(db) as (identity, store):
                 _check_store(db, store)
                 if params["databases"]:
                     snapshot, exports = self._export_cluster(db, store, identity, selection)

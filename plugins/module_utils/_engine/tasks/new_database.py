@@ -36,8 +36,7 @@ def check_new_database(db: Database, name: str, listed: Mapping[str, ListedDatab
         message = f"cannot create a database, because {TEMPLATE} is missing or is not a template"
         raise Failure("not_supported", message, hint="Create the database first.")
     with db.transaction(read_only=True) as transaction:
-        # A pooler invents the process ID that it announces to a client.
-        is_pooled = transaction.process != db.connection.info.backend_pid
+        is_pooled = transaction.is_pooled()
     if is_pooled:
         message = (
             f"cannot create a database through a connection pooler, which would stay connected to {TEMPLATE} and"

@@ -49,7 +49,7 @@ def run_watched(
     exclusive = [change for change in changes if change.database == database and change.locks_exclusively]
     if exclusive:
         db = db.with_settings(blocker_poll=BLOCKER_POLL)
-    with watch_blockers(db, snapshot.server.process, lambda blocker: reasons.get(blocker.role_oid)):
+    with watch_blockers(db, lambda: snapshot.server.process, lambda blocker: reasons.get(blocker.role_oid)):
         if exclusive:
             run_with_exclusive_locks(db, _list_relations(exclusive, snapshot), run, terminates=bool(reasons))
         else:

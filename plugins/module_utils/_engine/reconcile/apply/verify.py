@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from ...catalog.cluster import read_cluster
+from ...catalog.cluster import query_cluster
 from ...catalog.event_triggers import query_event_triggers
 from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects
 from ...common.driver import Connection
@@ -22,7 +22,7 @@ from ...common.privileges import KINDS, is_system_schema
 from ...common.services import CUSTOMER_GROUPS
 from ...db.commit_status import query_login_access
 from ...db.database import Database
-from ...db.queries import read_together
+from ...db.queries import Reader, combine, read, read_together
 from ...db.send import concurrent_update
 from ...model.acl import Acl
 from ...model.inheritance import TIMESCALEDB_SCHEMA
@@ -58,26 +58,7 @@ def verify_plan(
         raise RuntimeError("a plan has run without a prediction")
     progress.start("verify")
     before = assessment.access.state
-    predicted = assessment.access.after.state
-    session_role = db.settings.session_role
-    login_access, fired = read_together(
-        db.connection, query_login_access(before.server.version, session_role), query_event_triggers(outcome.sql)
-    )
-    _check_login_access(login_access, session_role, outcome.sql)
-    triggers = [trigger.name for trigger in fired]
-
-    # A statement changes only the objects that it names, unless it fires an event trigger.
-    unaffected = set() if triggers else set(map(id, (*before.groups, *before.named)))
-    # The prediction has only some of the ACLs in a system schema, unless the manifest names that schema.
-    inspected = proposal.inspection.scope.inspected
-    partial = {
-        oid for oid, each in before.schemas.items() if is_system_schema(each.name) and each.name not in inspected
-    }
-    groups = tuple(group for group in predicted.groups if id(group) not in unaffected and group.schema not in partial)
-    named = tuple(group for group in predicted.named if id(group) not in unaffected)
-    predicted = replace(predicted, groups=groups, named=named)
-
-    actual = _read_catalogs(db.connection, predicted)
+    predicted, actual, triggers = _read_effects(db, proposal, before, assessment.access.after.state, outcome.sql)
     _check_schema_wide_statements(before, actual, outcome.statements)
     if before.server.is_service_admin and before.server.version >= 16:
         # The plan has not predicted a creator's memberships, which can lead to rds_iam.
@@ -107,6 +88,35 @@ def verify_plan(
         objects=sorted({difference.subject for difference in unplanned}),
     )
     return replace(outcome, findings=(*outcome.findings, warning))
+
+
+def _read_effects(
+    db: Database, proposal: Proposal, before: Snapshot, after: Snapshot, sql: Sequence[str]
+) -> tuple[Snapshot, Snapshot, list[str]]:
+    """Return the part of the prediction that the plan can have affected, its actual state, and the fired triggers."""
+    # The prediction has only some of the ACLs in a system schema, unless the manifest names that schema.
+    inspected = proposal.inspection.scope.inspected
+    partial = {
+        oid for oid, each in before.schemas.items() if is_system_schema(each.name) and each.name not in inspected
+    }
+    whole = replace(after, groups=tuple(group for group in after.groups if group.schema not in partial))
+    # A statement changes only the objects that it names, unless it fires an event trigger.
+    unaffected = set(map(id, (*before.groups, *before.named)))
+    groups = tuple(group for group in whole.groups if id(group) not in unaffected)
+    named = tuple(group for group in whole.named if id(group) not in unaffected)
+    changed = replace(whole, groups=groups, named=named)
+
+    session_role = db.settings.session_role
+    login_access, fired, actual = read_together(
+        db.connection,
+        query_login_access(before.server.version, session_role),
+        query_event_triggers(sql),
+        _query_catalogs(db.connection, changed),
+    )
+    _check_login_access(login_access, session_role, sql)
+    if not fired:
+        return changed, actual, []
+    return whole, read(db.connection, _query_catalogs(db.connection, whole)), [trigger.name for trigger in fired]
 
 
 def _attribute(
@@ -139,23 +149,27 @@ def _identify(differences: Iterable[Discrepancy]) -> set[tuple[str, CatalogFact]
     return {(difference.subject, difference.fact) for difference in differences}
 
 
-def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
+def _query_catalogs(connection: Connection, predicted: Snapshot) -> Reader[Snapshot]:
     """Return the current state of all roles, schemas and default privileges, and of a prediction's objects."""
-    snapshot = read_cluster(connection, [database.name for database in predicted.databases.values()])
-    schemas = snapshot.schemas.keys() & {group.schema for group in predicted.groups}
+    schemas = {group.schema for group in predicted.groups if group.schema is not None and group.schema > 0}
     names: dict[str, list[str]] = {}
     for group in predicted.named:
         names.setdefault(group.kind, []).extend(item.name for item in group.members.objects())
-    groups, default_acls, (named, _untrusted) = read_together(
-        connection, query_objects(schemas), query_default_acls(), query_schemaless_objects(names)
+    snapshot, groups, default_acls, (named, _untrusted) = yield from combine(
+        query_cluster(connection, [database.name for database in predicted.databases.values()]),
+        query_objects(schemas),
+        query_default_acls(),
+        query_schemaless_objects(names),
     )
-    return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
+    groups = tuple(group for group in groups if group.schema in snapshot.schemas)
+    actual: Snapshot = replace(snapshot, groups=groups, named=named, default_acls=default_acls)
+    return actual
 
 
 def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[tuple[str, CatalogFact]]:
     """Return what other sessions have changed. A second connection sees their changes, but not ours."""
     with suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
-        committed = _read_catalogs(observer.connection, predicted)
+        committed = read(observer.connection, _query_catalogs(observer.connection, predicted))
         return _identify(compare_snapshots(before, committed))
     return set()
 

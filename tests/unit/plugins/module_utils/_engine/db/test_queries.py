@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from types import SimpleNamespace
-from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
@@ -25,7 +24,7 @@ def test_only_fetch_sends_queries() -> None:
     found = [
         f"{path.relative_to(ENGINE)}: {line.strip()}"
         for path in sorted(ENGINE.rglob("*.py"))
-        if path.name not in ("queries.py", "send.py")
+        if path.name not in ("batch.py",)
         for line in path.read_text(encoding="utf-8").splitlines()
         if re.search(r"\.(execute\w*|copy|send_query\w*)\(", line) and not harmless.search(line)
     ]
@@ -33,6 +32,7 @@ def test_only_fetch_sends_queries() -> None:
 
 
 def test_a_query_outside_a_transaction_is_refused() -> None:
-    idle: Any = SimpleNamespace(info=SimpleNamespace(transaction_status=psycopg.pq.TransactionStatus.IDLE))
+    idle = Mock()
+    idle.info.transaction_status = psycopg.pq.TransactionStatus.IDLE
     with pytest.raises(RuntimeError):
         queries.fetch(idle, [("SELECT 1", ())])

@@ -1,0 +1,219 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Visit several databases at the same time, with the same results as if they had been visited in order."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, Generic, TypeVar
+
+from ..common.failure import Failure
+from ..db.background import MAX_VISITS, SLOT_DELAY, Background
+from ..db.database import Database
+from ..db.journal import Journal
+from ..db.signals import Interrupted
+from ..store.store import Store
+from .failures import errors_as_failures
+from .manifest_run import ManifestRun
+from .task import Task
+
+#: How often the main thread looks for a signal and updates the progress report, in seconds.
+_POLL_INTERVAL = 0.05
+
+#: How long a signal waits for the visits that have not begun to commit, in seconds. They can only roll back.
+_GRACE = 2
+
+_QUERY_CANCELED = "57014"
+
+_Value = TypeVar("_Value")
+
+
+class Visit(Generic[_Value]):
+    """One call of a function in a database, in a thread of its own.
+
+    Args:
+        journal: The task's journal.
+        store: The state store of the cluster part. The visits share its connection, one at a time.
+        run: The run of the database, on which ``DatabaseRun.follow`` must have been called.
+        function: Its ``Database`` is closed afterward, and has the visit's journal.
+        writes: Whether the function commits. It must not resume signals after its commit.
+
+    Attributes:
+        journal: The findings and scripts of the call.
+        result: The value or failure. It is None if the visit has not taken place, or a signal has rolled it back.
+    """
+
+    def __init__(
+        self,
+        journal: Journal,
+        store: Store,
+        run: ManifestRun,
+        function: Callable[[Database, Store], _Value],
+        *,
+        writes: bool = False,
+    ) -> None:
+        self.run = run
+        self.journal = journal.fork()
+        self.result: _Value | Failure | None = None
+        self._store = store.share()
+        self._function = function
+        self._writes = writes
+        self._has_begun = False
+        self._canceler: Any = None
+
+    @property
+    def lacks_connection(self) -> bool:
+        """Whether it has failed in a way that a connection limit can cause, which libpq does not reveal."""
+        # A writing session may have been terminated on purpose.
+        return self._has_failed("connection_failed") and not (self._writes and self._has_begun)
+
+    @property
+    def may_succeed_alone(self) -> bool:
+        """Whether the others can have made it fail. Verifying the work of event triggers takes a second connection."""
+        return self.result is None or self.lacks_connection or self._has_failed("not_converged")
+
+    @property
+    def is_connected(self) -> bool:
+        """Whether the function is running."""
+        return self._canceler is not None
+
+    def _has_failed(self, code: str) -> bool:
+        return isinstance(self.result, Failure) and self.result.code == code
+
+    def perform(self, on_finished: Callable[[], None]) -> None:
+        """Connect, set ``result``, call ``on_finished`` once, and disconnect."""
+        self.result = None
+        try:
+            with errors_as_failures(), self.run.visit(self._store, self.journal) as db:
+                self._canceler = db.connection.pgconn.get_cancel()
+                try:
+                    self.journal.signals.resume()
+                    self.result = self._function(db, self._store)
+                finally:
+                    self._has_begun = db.has_begun
+                    self._canceler = None
+                on_finished()
+        except Failure as failure:
+            if self.result is None:
+                self.result = None if self._is_interruption(failure) else failure
+                on_finished()
+
+    def _is_interruption(self, failure: Failure) -> bool:
+        signal = self.journal.signals.failure
+        return signal is not None and (failure.sqlstate == _QUERY_CANCELED or failure.message.endswith(signal.message))
+
+    def cancel(self) -> None:
+        """After a signal, cancel the running statement, unless that could be the COMMIT."""
+        canceler = self._canceler
+        if canceler is not None and not self.journal.signals.are_deferred:
+            Background(canceler.cancel)
+
+
+def read_databases(
+    task: Task,
+    leader: Database,
+    store: Store,
+    runs: Sequence[ManifestRun],
+    function: Callable[[ManifestRun, Database, Store], _Value],
+) -> list[_Value | Failure]:
+    """Call a function in the database of each run, and return the values or failures in the order of ``runs``.
+
+    The task's journal receives the findings and scripts of the calls in the same order. The function must not write to
+    the server or change its arguments. See ``Visit`` and ``run_visits`` for the other arguments.
+
+    Raises:
+        Failure: The server is no longer reachable.
+        Interrupted: A signal has arrived.
+    """
+    journal = task.journal
+    visits = [Visit(journal, store, run, partial(function, run)) for run in runs]
+    try:
+        run_visits(journal, leader, visits)
+    finally:
+        journal.signals.resume()
+    for visit in visits:
+        journal.merge(visit.journal)
+    return [visit.result for visit in visits if visit.result is not None]
+
+
+def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]]) -> None:
+    """Perform the visits, of which a connection limit only lowers the number that run at a time.
+
+    Signals are deferred from here on, until the caller resumes them. After one has arrived, no further commit begins,
+    and this returns as soon as the outcome of those that have begun is known.
+
+    Args:
+        journal: The task's journal.
+        leader: The connection of the cluster part, used to check whether the server is still reachable.
+        visits: The visits, which start in this order.
+
+    Raises:
+        Failure: The server is no longer reachable. At least one visit has failed because of that.
+    """
+    with suppress(Interrupted):
+        journal.signals.defer()
+    positions = {visit: f"{number} of {len(visits)}" for number, visit in enumerate(visits, 1)}
+    run = partial(_run_in_threads, journal, positions)
+    run(visits)
+    for visit in visits:
+        if journal.signals.failure is None and visit.may_succeed_alone:
+            run([visit])
+        if journal.signals.failure is None and visit.lacks_connection:
+            time.sleep(SLOT_DELAY)
+            run([visit])
+        if journal.signals.failure is None and visit.lacks_connection:
+            # If the server is gone, each database would wait for its own timeouts.
+            time.sleep(SLOT_DELAY)
+            login = Background(leader.reconnect)
+            while journal.signals.failure is None and not login.wait(_POLL_INTERVAL):
+                pass
+            if login.wait(0):
+                login.result().close()
+    journal.activity.follow(None, "")
+
+
+def _run_in_threads(journal: Journal, positions: Mapping[Visit[Any], str], visits: Sequence[Visit[Any]]) -> None:
+    """Perform visits until none is left, a signal arrives, or each slot has failed to connect."""
+    slots = threading.Semaphore(MAX_VISITS)
+    waiting = deque(visits)
+    running: dict[Visit[Any], Background[None]] = {}
+
+    def release_slot(visit: Visit[Any]) -> None:
+        # The next login overlaps the wait for this session to end.
+        if not visit.lacks_connection:
+            slots.release()
+
+    while journal.signals.failure is None:
+        if waiting and slots.acquire(timeout=_POLL_INTERVAL if running else 0):
+            visit = waiting.popleft()
+            running[visit] = Background(partial(visit.perform, partial(release_slot, visit)))
+        elif not running:
+            return
+        oldest, thread = next(iter(running.items()))
+        journal.activity.follow(oldest.journal.activity, positions[oldest])
+        thread.wait(0 if waiting else _POLL_INTERVAL)
+        running = {visit: thread for visit, thread in running.items() if not thread.wait(0)}
+
+    _stop(running)
+
+
+def _stop(running: Mapping[Visit[Any], Background[None]]) -> None:
+    """After a signal, cancel the visits' statements, and wait for the outcome of their commits."""
+    deadline = time.monotonic() + _GRACE
+    # A login or a long calculation cannot be canceled, so such a visit is abandoned.
+    while any(visit.is_connected for visit in running) and time.monotonic() < deadline:
+        for visit in running:
+            visit.cancel()
+        time.sleep(_POLL_INTERVAL)
+    for visit, thread in running.items():
+        while visit.journal.signals.are_deferred and not thread.wait(_POLL_INTERVAL):
+            pass

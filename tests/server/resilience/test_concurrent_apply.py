@@ -1,0 +1,136 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Apply the databases of a cluster at the same time, and report exactly what was committed if that goes wrong."""
+
+from __future__ import annotations
+
+import signal
+from pathlib import Path
+from typing import Any
+
+import pytest
+from psycopg import Connection
+
+from tests.support.harness import Background, Database
+from tests.support.output_files import OutputFiles
+from tests.support.state_store import SOON, wait_until
+from tests.support.summaries import grant
+from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
+
+#: Makes the COMMIT of any DDL last for as long as another session holds advisory lock 1, whatever ``lock_timeout`` is.
+SLOW_COMMIT = """
+CREATE TABLE public.log ();
+CREATE FUNCTION public.stall() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS
+    'BEGIN WHILE NOT pg_try_advisory_xact_lock(1) LOOP PERFORM pg_sleep(0.02); END LOOP; RETURN NULL; END';
+CREATE CONSTRAINT TRIGGER stall AFTER INSERT ON public.log INITIALLY DEFERRED
+    FOR EACH ROW EXECUTE FUNCTION public.stall();
+CREATE FUNCTION public.note() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER AS
+    'BEGIN INSERT INTO public.log DEFAULT VALUES; END';
+CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION public.note();
+SELECT pg_advisory_lock(1)
+"""
+
+WAITING = "SELECT datname FROM pg_stat_activity WHERE wait_event_type = 'Lock' ORDER BY 1"
+TERMINATE_WAITING = "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+
+
+@pytest.fixture
+def tenants(db: Database) -> Tenants:
+    return Tenants(db, db.create_admin())
+
+
+def hold_up(tenants: Tenants, name: str) -> Connection:
+    """Return a session that lets a database be planned, but not applied."""
+    session = tenants.db.connect(dbname=name, autocommit=False)
+    session.execute("SELECT pg_advisory_xact_lock(1885823346, 1953854062)")
+    return session
+
+
+def start(tenants: Tenants, tenant: Any = TENANT, **options: Any) -> Background:
+    return tenants.db.start_reconcile(
+        READER, databases={"t_*": tenant}, login_db=None, lock_timeout=600, **tenants.admin, **options
+    )
+
+
+def wait_for_locks_in(db: Database, *names: str) -> None:
+    wait_until(lambda: [name for (name,) in db.query(WAITING)] == list(names))
+
+
+def test_databases_are_applied_concurrently_and_reported_in_order(tenants: Tenants) -> None:
+    planned = tenants.run(READER, check=True)
+    locks = [hold_up(tenants, name) for name in tenants.names]
+    run = start(tenants)
+    for remaining in (3, 2, 1):
+        wait_for_locks_in(tenants.db, *tenants.names[:remaining])
+        locks[remaining - 1].rollback()
+    result = run.result()
+    assert (result.failed, result.sql, result.plan_digest) == (False, planned.sql, planned.plan_digest)
+    assert list(result.databases) == tenants.select(CAN_READ) == tenants.names
+
+
+def test_signal_waits_for_a_commit_and_rolls_back_the_rest(tenants: Tenants, tmp_path: Path) -> None:
+    db = tenants.db
+    hold_up(tenants, "t_a")
+    staller = db.connect(dbname="t_b")
+    staller.execute(SLOW_COMMIT)
+    run = start(tenants, output_dir=str(tmp_path))
+    run.wait_for(db, "SELECT pid FROM pg_stat_activity WHERE query = 'COMMIT' AND wait_event = 'PgSleep'", seconds=60)
+    assert OutputFiles(tmp_path, "t_b").undo.name.endswith("-unconfirmed.sql")
+    wait_until(lambda: "t_c" in tenants.select(CAN_READ))
+    wait_for_locks_in(db, "t_a")
+
+    run.program.send_signal(signal.SIGTERM)
+    wait_for_locks_in(db)
+    staller.close()
+    result = run.result()
+    assert result.error_code == "partially_applied" and "SIGTERM" in result.msg, result
+    assert result.committed_databases == ["@cluster", *tenants.select(CAN_READ)] == ["@cluster", "t_b", "t_c"]
+    assert OutputFiles(tmp_path, "t_a").list_undo_scripts() == []
+    assert OutputFiles(tmp_path, "t_b").undo.name.endswith("-applied.sql")
+
+
+def test_terminated_session_fails_only_its_database(tenants: Tenants) -> None:
+    lock = hold_up(tenants, "t_b")
+    run = start(tenants)
+    wait_for_locks_in(tenants.db, "t_b")
+    tenants.db.sql(TERMINATE_WAITING)
+    lock.rollback()
+    result = run.result()
+    assert result.cause == "connection_failed" and '"t_b"' in result.msg, result
+    assert result.committed_databases == ["@cluster", *tenants.select(CAN_READ)] == ["@cluster", "t_a", "t_c"]
+
+
+def test_connection_limit_only_slows_an_apply_down(tenants: Tenants) -> None:
+    db = tenants.db
+    tenants.add("t_d")
+    # During the apply, that is the state store and two databases.
+    db.sql("ALTER ROLE adm CONNECTION LIMIT 3")
+    wait_until(lambda: db.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'adm'") == 0)
+    result = tenants.run(READER)
+    assert not result.failed, result
+    assert tenants.select(CAN_READ) == tenants.names
+
+
+def test_databases_that_write_to_the_store_are_applied_in_order(tenants: Tenants) -> None:
+    hold_up(tenants, "t_b")
+    run = start(tenants, {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]})
+    wait_for_locks_in(tenants.db, "t_b")
+    assert tenants.select(CAN_READ) == ["t_a"]
+    # A failure does not hold up the next one.
+    tenants.db.sql(TERMINATE_WAITING)
+    assert run.result().committed_databases == ["@cluster", "t_a", "t_c"]
+
+
+def test_apply_replaces_connections_that_were_closed_during_planning(tenants: Tenants) -> None:
+    db = tenants.db
+    lock = db.connect(dbname="t_b", autocommit=False)
+    lock.execute("LOCK pg_default_acl")
+    run = start(tenants)
+    wait_for_locks_in(db, "t_b")
+    db.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'adm' AND datname = 'postgres'")
+    lock.rollback()
+    result = run.result()
+    assert not result.failed, result
+    assert tenants.select(CAN_READ) == tenants.names

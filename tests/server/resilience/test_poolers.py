@@ -98,8 +98,8 @@ def test_session_state_is_restored(shop: Database, tmp_path: Path, outcome: str)
     )
     assert result.error_code == code, result
     sessions = [json.loads(line) for line in path.read_text().splitlines()]
-    # The state store has its own session.
-    assert len(sessions) == 2
+    # The state store has its own session. A refused plan connects again to rotate its password.
+    assert len(sessions) == (4 if outcome == "not approved" else 2)
     for first, last, status in sessions:
         assert status == "IDLE", "the transaction is still open"
         assert last == first

@@ -40,6 +40,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks 
     cluster_run,
     new_database,
     results,
+    visits,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 
@@ -85,6 +86,10 @@ def limit_result_size(size: int) -> None:
 
 def limit_connect_timeout(seconds: int) -> None:
     _replace(connecting, "_CONNECT_TIMEOUT", seconds)
+
+
+def limit_rollback_wait(seconds: int) -> None:
+    _replace(visits, "_GRACE", seconds)
 
 
 def limit_termination_wait(seconds: int) -> None:

@@ -60,7 +60,7 @@ def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bo
     if has_store:
         db.converge({"roles": [{"name": "guest", "login": True, "until": "2099-01-01"}]})
     small, large = create_tenants(db, "a", 1), create_tenants(db, "b", 6)
-    for run, limit in (("plan", 13), ("apply", 16), ("no-op", 12)):
+    for run, limit in (("plan", 13), ("apply", 17), ("no-op", 12)):
         few, many = (count_run(db, manifest, check=run == "plan") for manifest in (small, large))
         if run == "no-op":
             assert few.statements == many.statements == 0

@@ -7,12 +7,14 @@
 from __future__ import annotations
 
 import signal
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 from psycopg import Connection
 
+from tests.support import patches
 from tests.support.harness import Background, Database
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import SOON, wait_until
@@ -75,7 +77,7 @@ def test_signal_waits_for_a_commit_and_rolls_back_the_rest(tenants: Tenants, tmp
     hold_up(tenants, "t_a")
     staller = db.connect(dbname="t_b")
     staller.execute(SLOW_COMMIT)
-    run = start(tenants, output_dir=str(tmp_path))
+    run = start(tenants, output_dir=str(tmp_path), patch=partial(patches.limit_rollback_wait, 0))
     run.wait_for(db, "SELECT pid FROM pg_stat_activity WHERE query = 'COMMIT' AND wait_event = 'PgSleep'", seconds=60)
     assert OutputFiles(tmp_path, "t_b").undo.name.endswith("-unconfirmed.sql")
     wait_until(lambda: "t_c" in tenants.select(CAN_READ))

@@ -48,6 +48,16 @@ def test_database_that_cannot_be_searched_is_named(db: Database, others: Others)
     assert db.run_export(state_db=closed, **admin).error_code == "state_store_unusable"
 
 
+def test_connection_limit_does_not_shorten_the_search(db: Database, others: Others) -> None:
+    admin = create_shop(db, db.create_admin)
+    for suffix in ("_a", "_b", "_c"):
+        others(suffix)
+    # The managed database, state_db, and one other.
+    db.sql(f"ALTER ROLE {admin['login_user']} CONNECTION LIMIT 3")
+    result = db.reconcile(declare("privilege", SOON), check=True, **admin)
+    assert result.changed and "state_store_unchecked" not in [each["code"] for each in result.findings], result
+
+
 def test_export_needs_to_read_the_store(db: Database) -> None:
     create_shop(db, lambda *_roles: {})
     db.reconcile(declare("privilege", SOON))

@@ -224,10 +224,12 @@ class TaskDatabase(Catalog):
         """Run pg_temporary_access once."""
         return self.run_task("pg_temporary_access", manifest, **options)
 
-    def start_reconcile(self, manifest: Manifest | None = None, *, check: bool = False, **options: Any) -> Background:
+    def start_reconcile(
+        self, manifest: Manifest | None = None, *, check: bool = False, patch: Patch | None = None, **options: Any
+    ) -> Background:
         """Start the module without waiting for it."""
         arguments = self.build_arguments(manifest, check=check, **options)
-        program = self.runner.start_process(arguments, module_environment(), get_module(arguments))
+        program = self.runner.start_process(arguments, module_environment(), get_module(arguments), (), patch)
         self._processes.append(program)
         return Background(program)
 

@@ -209,11 +209,12 @@ def _run_in_threads(journal: Journal, positions: Mapping[Visit[Any], str], visit
 def _stop(running: Mapping[Visit[Any], Background[None]]) -> None:
     """After a signal, cancel the visits' statements, and wait for the outcome of their commits."""
     deadline = time.monotonic() + _GRACE
-    # A login or a long calculation cannot be canceled, so such a visit is abandoned.
-    while any(visit.is_connected for visit in running) and time.monotonic() < deadline:
-        for visit in running:
+    while connected := [visit for visit in running if visit.is_connected]:
+        for visit in connected:
             visit.cancel()
         time.sleep(_POLL_INTERVAL)
+        if time.monotonic() >= deadline:
+            break  # A long calculation cannot be canceled, and is abandoned like a login.
     for visit, thread in running.items():
         while visit.journal.signals.are_deferred and not thread.wait(_POLL_INTERVAL):
             pass

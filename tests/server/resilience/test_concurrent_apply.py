@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import signal
+import subprocess
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -85,6 +86,8 @@ def test_signal_waits_for_a_commit_and_rolls_back_the_rest(tenants: Tenants, tmp
 
     run.program.send_signal(signal.SIGTERM)
     wait_for_locks_in(db)
+    with pytest.raises(subprocess.TimeoutExpired):
+        run.program.wait(1)
     staller.close()
     result = run.result()
     assert result.error_code == "partially_applied" and "SIGTERM" in result.msg, result

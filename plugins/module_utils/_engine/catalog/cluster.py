@@ -254,7 +254,7 @@ def query_cluster(
     system_identifier = identifier_rows[0][0] if identifier_rows else ""
     verifiers = None
     if verifiers_of and server.can_read_verifiers:
-        verifiers = _complete_verifiers(connection, rows[-1], roles, set(verifiers_of))
+        verifiers = _complete_verifiers(connection, rows[-1], roles, verifiers_of)
     return Snapshot(
         server=_decode_server(server, version, system_identifier),
         roles=roles,
@@ -301,7 +301,8 @@ def _complete_verifiers(
 
     Even if none of the roles exists yet, the answer decides whether their passwords need fingerprints.
     """
-    wanted = {role.oid for role in roles.values() if role.name in names}
+    named = set(names)
+    wanted = {role.oid for role in roles.values() if role.name in named}
     for oids, verifiers in by_name:
         if set(oids or ()) == wanted:
             return dict(zip(oids or (), verifiers or ()))

@@ -21,7 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analys
     assess_impact,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.lines import PrivilegeLine
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _complete_verifiers
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import AclDecoder
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Change,
@@ -354,5 +354,6 @@ class CountedName(str):
 def test_selecting_the_verifiers_compares_each_login_once() -> None:
     roles = build_tenants(100).state.roles
     logins = [CountedName(role.name) for role in roles.values() if role.login]
-    unused: Any = SimpleNamespace(can_read_identifier=False, can_read_verifiers=False)
-    assert calls(lambda: _read_restricted(unused, unused, roles, logins)) < 3 * len(logins)
+    by_name = [([role.oid for role in roles.values() if role.login], [None] * len(logins))]
+    unused: Any = SimpleNamespace()
+    assert calls(lambda: _complete_verifiers(unused, by_name, roles, logins)) < 3 * len(logins)

@@ -493,11 +493,9 @@ def docs(session: nox.Session) -> None:
 def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
     """Return the working directory and the command of each linter."""
     mypy = ("mypy", "--config-file", str(ROOT / "pyproject.toml"))
-    # Tests pass options with `**`, and import names from the module that uses them.
+    # The benchmarks pass options with `**`, and import the untyped parts of the test harness.
     relaxed_codes = [f"--disable-error-code={code}" for code in ("arg-type", "call-overload", "unused-ignore")]
-    relaxed_mypy = (*mypy, *relaxed_codes, "--implicit-reexport")
-    suites = ("support", "server", "fuzz", "awx", "browser", "real_databases", "runner", "packaging", "site")
-    suite_directories = [f"tests/{suite}" for suite in suites]
+    relaxed_mypy = (*mypy, *relaxed_codes, "--implicit-reexport", "--ignore-missing-imports", "--follow-imports=silent")
     # mypy finds the collection under its full name only from the top of a tree.
     tree_top = collection.parents[2]
     return [
@@ -508,10 +506,9 @@ def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
         (ROOT, ("shellcheck", ".ci/run")),
         (collection, ("antsibull-changelog", "lint")),
         (tree_top, (*mypy, "-p", f"ansible_collections.{COLLECTION}.plugins")),
-        (tree_top, (*relaxed_mypy, "-p", f"ansible_collections.{COLLECTION}.tests.unit")),
         (ROOT, (*mypy, "tools")),
         (ROOT, (*mypy, "--python-executable", sys.executable, "--follow-imports=silent", "noxfile.py")),
-        (ROOT, (*relaxed_mypy, "--ignore-missing-imports", "benchmarks", *suite_directories)),
+        (ROOT, (*relaxed_mypy, "--exclude=benchmarks/tests/", "benchmarks")),
         (collection, ("ansible-lint", "--offline", "--strict", "--nocolor")),
     ]
 

@@ -17,7 +17,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Fix each item in `findings`.",
     ),
     "object_missing": (
-        "The manifest names a role or object that does not exist or has a different type.",
+        "The manifest names a role or object that does not exist or has a different type, or misspells one.",
         "Correct or delete the name, create the object first, or set `if_exists` on the grant entry.",
     ),
     "unsafe_plan": (

@@ -12,7 +12,7 @@ breaking_changes:
 security_fixes:
   - >-
     A name such as ``::error::x``, ``##[error]x`` or ``##vso[...]`` is escaped in printed text and in SQL, so that the runner
-    of GitHub Actions or Azure Pipelines does not take it for a command.
+    of GitHub Actions or Azure Pipelines does not take it for a command. Check again if a saved plan has such a name or comment.
   - Assertions treat ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` as superuser access.
 bugfixes:
   - >-

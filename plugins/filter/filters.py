@@ -50,7 +50,8 @@ def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils import offline_assertions  # noqa: PLC0415
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import file_reader  # noqa: PLC0415
 
-    files = [file_reader.ManifestFile(path, str(text)) for path, text in manifests.items()]
+    # Before ansible-core 2.19, str() keeps the subclass of a lookup's result, which the C parser of PyYAML refuses.
+    files = [file_reader.ManifestFile(path, "".join(text)) for path, text in manifests.items()]
     try:
         return list(map(escape_commands, offline_assertions.evaluate_assertions(files).failures))
     except ManifestInvalid as error:

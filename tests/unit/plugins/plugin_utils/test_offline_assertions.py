@@ -81,3 +81,11 @@ def test_names_under_except_need_no_server() -> None:
     (violation,) = evaluate(grants, "assertions: [{role: etl, may_not: read}]")
     assert "SELECT on billing.*" in violation
     assert evaluate(grants, "assertions: [{role: etl, may_not: read, object: {schema: billing, name: cards}}]") == []
+
+
+def test_text_can_come_from_a_lookup() -> None:
+    class UnsafeText(str):
+        def __str__(self) -> str:
+            return self
+
+    assert failed_assertions({"a.yml": UnsafeText(MANIFEST)}) == []

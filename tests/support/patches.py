@@ -271,6 +271,11 @@ def ask_for_future_transaction() -> None:
     _replace(commit, "_recover_status", read_future_outcome)
 
 
+def disable_pipeline_mode() -> None:
+    """Behave as with a libpq older than 14."""
+    _replace(psycopg.Pipeline, "is_supported", lambda: False)
+
+
 def randomize_server_identity() -> None:
     """Make each connection to another database appear to reach a different server."""
     _replace(other_databases, "_IDENTITY", "SELECT current_database(), random()")

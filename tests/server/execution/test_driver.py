@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import socket
 
+from tests.support import patches
 from tests.support.harness import Database
 
 
@@ -16,6 +17,14 @@ def test_statements_do_not_depend_on_the_driver(db: Database) -> None:
     result = db.converge({"roles": [{"name": 'a"b.%s\\é', "comment": "it's \\ €\u200b"}]})
     assert result.sql[0].startswith('CREATE ROLE "a""b.%s\\é"')
     assert result.sql[1] == """COMMENT ON ROLE "a""b.%s\\é" IS  E'it''s \\\\ €\\u200b'"""
+
+
+def test_libpq_without_pipeline_mode_works(db: Database) -> None:
+    manifest = {"roles": [{"name": "app", "login": True, "until": "2099-01-01"}]}
+    refused = db.reconcile(manifest, session_role="nobody", patch=patches.disable_pipeline_mode)
+    assert refused.error_code == "object_missing"
+    assert db.reconcile(manifest, patch=patches.disable_pipeline_mode).changed
+    db.changes_nothing(manifest)
 
 
 def test_connection_error_names_the_socket(db: Database) -> None:

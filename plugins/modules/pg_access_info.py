@@ -401,7 +401,7 @@ findings:
     code:
       description:
         - The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
-        - The error codes are stable, and so are V(assertion_failed) and V(no_match) for warnings.
+        - The error codes are stable, and so are V(access_open), V(assertion_failed) and V(no_match) for warnings.
       type: str
       sample: insufficient_privilege
     address:

@@ -13,7 +13,7 @@ breaking_changes:
     as ``ALTER ROLE`` reads it, or enclose it in double quotes within the value to keep the current setting.
   - >-
     Manifests - a directory's files are read whatever the case of their suffix, as in ``AUDIT.YML``, and a name such as
-    ``audit.yml.txt`` is an error. Move any such file that is not a manifest.
+    ``audit.yml.txt`` or a manifest with the suffix ``.json`` is an error there. Rename or move any such file.
   - >-
     Manifests - the size, the nesting and the expanded entries are limited, so that a runaway file no longer exhausts the
     controller's memory. Split a manifest that exceeds the limits in the manifest reference by database.

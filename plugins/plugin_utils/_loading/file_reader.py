@@ -13,6 +13,7 @@ directory that contains the link.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,9 +21,12 @@ from typing import Any, Callable
 
 from ...module_utils._engine.common.read_file import MAX_FILE_SIZE, is_inside
 from ...module_utils._engine.manifest.limits import SPLIT_HINT
+from ...module_utils._engine.manifest.spec import SECTIONS
 
 #: A directory can hold the manifests of many databases.
 _MAX_DIRECTORY_SIZE = 4 * MAX_FILE_SIZE
+
+_JSON_START = re.compile(r'\s*\{\s*"(\w+)"')
 
 ENCODING_HINT = "Save the file as UTF-8, and not as UTF-16 or in a Windows code page."
 
@@ -121,15 +125,24 @@ def _read_path(
     parts = []
     size = 0
     for name in sorted(os.listdir(path)):
+        file = os.path.join(path, name)
         if _is_yaml(name):
-            parts.append(_read_file(os.path.join(path, name), read, roots))
+            parts.append(_read_file(file, read, roots))
             size += len(parts[-1].text)
-        elif _is_yaml(name.lower().removesuffix(".txt").rstrip()):
-            # Notepad appends .txt, and Explorer hides it.
-            parts.append(ManifestFile(os.path.join(path, name), error=_MISNAMED))
+        elif _is_misnamed(file, read, roots):
+            parts.append(ManifestFile(file, error=_MISNAMED))
         if size > _MAX_DIRECTORY_SIZE:
             return [ManifestFile(given_path, error=_LARGE_DIRECTORY)]
     return parts or [ManifestFile(given_path, error="contains no .yml or .yaml files")]
+
+
+def _is_misnamed(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> bool:
+    """Return whether a file without a YAML suffix is evidently meant as a manifest."""
+    if path.lower().endswith(".json"):
+        start = _JSON_START.match(_read_file(path, read, roots).text)
+        return start is not None and start[1] in SECTIONS
+    # Notepad appends .txt, and Explorer hides it.
+    return _is_yaml(path.lower().removesuffix(".txt").rstrip())
 
 
 def _read_file(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> ManifestFile:

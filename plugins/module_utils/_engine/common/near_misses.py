@@ -12,6 +12,7 @@ such a name would silently create a twin or switch off a restriction.
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections.abc import Collection, Container, Iterable
 from functools import cached_property
@@ -27,6 +28,9 @@ _QUOTES = _CURLY_QUOTES + "\"'`"
 
 #: What a word processor substitutes for a hyphen and an apostrophe.
 _TYPOGRAPHY = str.maketrans("\u2010\u2011\u2012\u2013\u2014\u2212\u2019", "------'")
+
+#: The wildcards of regular expressions and of LIKE.
+_OTHER_WILDCARD = re.compile(r"\.\*|%\*|%(?![a-z])")
 
 OTHER_OBJECT = "If a different one is meant, remove the name until it exists."
 
@@ -55,9 +59,11 @@ def check_pasting(path: str, name: str) -> list[Finding]:
 
 
 def list_readings(name: str) -> set[str]:
-    """Return the folded names and patterns that a slip can stand for: all of it, and its comma-separated items."""
+    """Return the folded names and patterns that a slip can stand for: all of it, and each item if it is a list."""
     folded = _fold(name)
-    return {folded, *(item.strip(" ;." + _QUOTES) for item in (folded, *folded.split(",")))} - {""}
+    items = {item.strip(" ;.@" + _QUOTES) for item in (folded, *re.split("[,;]", folded))}
+    patterns = {_OTHER_WILDCARD.sub("*", item.replace("\\", "")) for item in items}
+    return {folded, *items, *(patterns - {"*"})} - {""}
 
 
 def _fold(name: str) -> str:
@@ -74,13 +80,13 @@ class ExistingNames:
     Args:
         noun: The kind, as messages name it.
         names: The names on the server.
-        schema: The schema that contains the objects. A name that repeats it is a slip too.
+        schemas: The schemas that contain the objects. A name that is qualified with one of them is a slip too.
     """
 
-    def __init__(self, noun: str, names: Iterable[str], schema: str | None = None) -> None:
+    def __init__(self, noun: str, names: Iterable[str], schemas: Collection[str] = ()) -> None:
         self._noun = noun
         self._names = frozenset(names)
-        self._schema = schema
+        self._schemas = schemas
 
     def has(self, name: str) -> bool:
         """Return whether a name or pattern matches anything."""
@@ -89,11 +95,16 @@ class ExistingNames:
     def find_near(self, name: str) -> list[str]:
         """Return the sorted names that a name or pattern would match in any of its ``list_readings``."""
         near: set[str] = set()
-        for reading in list_readings(name):
-            wanted = reading if self._schema is None else reading.removeprefix(f"{_fold(self._schema)}.")
+        readings = list_readings(name)
+        for wanted in readings.union(map(self._remove_schema, readings)):
             keys = [key for key in self._by_folded if matches(key, wanted)] if is_pattern(wanted) else [wanted]
             near.update(each for key in keys for each in self._by_folded.get(key, ()))
         return sorted(near)
+
+    def _remove_schema(self, reading: str) -> str:
+        *qualifiers, name = (part.strip(_QUOTES) for part in reading.split("."))
+        is_qualified = qualifiers and any(matches(_fold(schema), qualifiers[-1]) for schema in self._schemas)
+        return name if is_qualified else reading
 
     @cached_property
     def _by_folded(self) -> dict[str, list[str]]:
@@ -124,8 +135,12 @@ class ExistingNames:
         return problems
 
     def _describe(self, path: str, name: str, near: list[str], advice: str) -> Finding:
-        place = "" if self._schema is None else f" in schema {show_value(self._schema)}"
+        place = f" in schema {show_value(*self._schemas)}" if len(self._schemas) == 1 else ""
         existing = f"{join_names(list(map(show_value, near)))} {'exists' if len(near) == 1 else 'exist'}"
         message = f"no {self._noun}{place} matches {show_value(name)}, but {existing}"
-        fix = "Write several names as a list." if "," in name else "Write the name exactly as it is stored."
+        fix = "Write the name exactly as it is stored."
+        if re.search("[,;].", name):
+            fix = "Write several names as a list, or in separate entries."
+        elif re.search(r"[.%\\]", name):
+            fix = "Write the name as it is stored, without a schema, and with * as the only wildcard."
         return Finding(path, message=message, hint=f"{fix} {advice}", code="object_missing", objects=tuple(near))

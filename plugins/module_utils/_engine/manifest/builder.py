@@ -251,6 +251,8 @@ class Builder:
                 "Remove managed_password, and add this to the expression in the task's passwords option:"
                 f" | combine({{'{key}': lookup('ansible.builtin.env', '{secret}')}})"
             )
+            if re.fullmatch(r"[a-z0-9_]+", name.lower()):
+                hint = f"If the role was created without quotes, write its name in lowercase. Otherwise: {hint}"
             self._report.add(path, message, hint, role=name)
             return False
         return fields["login"] is True

@@ -84,7 +84,7 @@ def find_slips(assertion: Assertion, access: EffectiveAccess) -> list[Finding]:
             names = sorted({each.name for each in own if each.name is not None} - {"*"})
             excepted = sorted({name for each in own for name in each.excepted})
             if names or excepted:
-                existing = ExistingNames("object", _list_names(own, access), schema)
+                existing = ExistingNames("object", _list_names(own, access), [schema] if schema else access.schemas)
                 problems += existing.check(path, names, OTHER_OBJECT, (), ())
                 problems += existing.check(path, excepted, OTHER_OBJECT, (), ())
     return problems

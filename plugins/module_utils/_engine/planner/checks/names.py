@@ -111,7 +111,7 @@ def _check_objects(
     @cache
     def find_existing(schema: str, kinds: frozenset[str]) -> ExistingNames:
         names = (item.name for each in groups.get(schema, ()) if each.kind in kinds for item in each.members.objects())
-        return ExistingNames("object", names, schema)
+        return ExistingNames("object", names, [schema])
 
     exported = desired.exported_names
     entries = [entry for entry in desired.grants if entry.schema is not None and not entry.expired]
@@ -128,7 +128,7 @@ def _check_objects(
             declared = {str(entry.name) for entry in own} if first.closes else named[schema]
             yield from existing.check(f"{source}.object.name", names, OTHER_OBJECT, declared, exported)
             yield from existing.check(f"{source}.object.except", first.excepted, OTHER_OBJECT, (), ())
-        if first.closes and first.columns and may_be_missing:
+        if first.closes and first.columns:
             in_tables = ExistingNames("column", _list_columns(own, groups.get(schema, ()), columns))
             yield from in_tables.check(f"{source}.columns", first.columns, OTHER_OBJECT, (), exported)
 
@@ -140,7 +140,9 @@ def _check_objects(
             others = find_existing(declaration.name, frozenset(KINDS))
             missing = [name for name in declaration.keep_owner if not others.has(name)]
             path = f"{declaration.source}.keep_owner"
-            yield from ExistingNames("object", found, declaration.name).check(path, missing, OTHER_OBJECT, (), missing)
+            yield from ExistingNames("object", found, [declaration.name]).check(
+                path, missing, OTHER_OBJECT, (), missing
+            )
 
 
 def _get_bare_name(entry: GrantEntry, existing: ExistingNames) -> str:

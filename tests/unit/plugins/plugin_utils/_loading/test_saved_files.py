@@ -44,6 +44,11 @@ def test_file_that_notepad_has_renamed_is_not_skipped(tmp_path):
     assert "Rename it" in refuse(tmp_path, ROLE, "audit.yml.txt")
 
 
+def test_json_manifest_in_a_directory_is_not_skipped(tmp_path):
+    (tmp_path / "manifest.schema.json").write_text('{"title": "x"}')
+    assert "Rename it" in refuse(tmp_path, '{"assertions": []}', "audit.json")
+
+
 @pytest.mark.parametrize("indent", [None, "\t"])
 @pytest.mark.parametrize("comment", ["Reports \U0001f4ca", "\\ud83d\\udcca", "\\\U0001f4ca"])
 def test_json_escapes_are_read(tmp_path, comment, indent):
@@ -71,6 +76,8 @@ def test_plan_file_can_have_a_byte_order_mark(tmp_path):
         (b"roles:\n\t- {name: bi}\n", "(line 2, column 1): a tab"),
         (b"roles:\n  - name: bi\n  \tlogin: true\n", "(line 3, column 3): a tab"),
         ("roles:\n  - name:\u00a0bi\n    login: true\n", "non-breaking spaces"),
+        (ROLE + b"  - {name: web, config: {search_path: 'sales, public;'}}", "semicolon"),
+        (ROLE + b"  - {name: web, member_of: bi, staff}", "write a list"),
         (b"```yaml\n" + ROLE, "code fence"),
         (ROLE + b"  - {name: web, until: 2030-01-01T10:00:00+01:75}", "(line 3)"),
         (ROLE + b"  - {name: web, config: {search_path: 'Sales, public'}}", '"Sales" is ambiguous'),

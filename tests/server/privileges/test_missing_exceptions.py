@@ -119,7 +119,7 @@ def test_both_names_keep_a_table_closed_during_a_staged_rename(
 
 
 def test_each_misspelled_name_is_reported(db: Database, admin: dict[str, Any]) -> None:
-    result = db.fails({"grants": [all_except(["t", "U", "s.u", "x*"])]}, "object_missing", '"U", "s.u" under', **admin)
+    result = db.fails({"grants": [all_except(["t", "uu", "su", "x*"])]}, "object_missing", '"uu", "su" under', **admin)
     assert list_affected(result) == [["s.u"]]
 
 

@@ -132,7 +132,7 @@ ODD = [' "quoted" */ DROP', "/* nested\nline\r\t", "\u00fcn\u00ef\\x '{0}' 100% 
 
 def test_roles_and_databases_with_odd_names_work(db: Database, others: Others) -> None:
     names = [db.role_name(name) for name in ODD]
-    role = "".join(names)[:60]
+    role = f"r{''.join(names)[:58]}r"
     sessions = [others(name) for name in names]
     db.connection.execute(sql.SQL("ALTER ROLE old RENAME TO {}").format(sql.Identifier(role)))
     db.connection.execute(sql.SQL("ALTER ROLE new_owner RENAME TO {}").format(sql.Identifier(ODD[0])))

@@ -36,7 +36,7 @@ OTHER_OBJECT = "If a different one is meant, remove the name until it exists."
 
 _PASTED_HINT = (
     "Retype it, with straight quotes if it needs any. "
-    "If the name is meant that way, create it in SQL, and take its entry from an export."
+    "If the name is meant that way, create it in SQL and take its entry from an export, or delete an obsolete entry."
 )
 
 

@@ -150,7 +150,8 @@ def test_grant_to_public_without_schema_usage(db: Database) -> None:
 def test_name_cannot_forge_an_expiry(db: Database) -> None:
     db.sql("CREATE ROLE mallory LOGIN; CREATE ROLE team")
     members = ["mallory", {"name": "bob, mallory", "until": "2099-01-01 00:00+00"}]
-    manifest = {"roles": [{"name": "bob, mallory"}], "memberships": [{"role": "team", "members": members}]}
+    roles = [{"name": "bob, mallory"}, {"name": "mallory", "external": True}]
+    manifest = {"roles": roles, "memberships": [{"role": "team", "members": members}]}
     (expiry,) = [change for change in db.reconcile(manifest, check=True).state_changes if change["roles"]]
     assert expiry["roles"] == ["bob, mallory"]
     assert '"bob, mallory"' in expiry["text"]

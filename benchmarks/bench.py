@@ -40,11 +40,9 @@ from tests.support import servers
 _DEFAULTS = {
     "BENCH_PG": "18",
     "BENCH_ROUNDS": "1",
-    "BENCH_SHAPES": (
-        "tenants:100,tenants:1000,logins:5000,revokes:1000,acls:2000,tables:10000,services:20,hosts:10,module:20"
-    ),
+    "BENCH_SHAPES": "tenants:100,tenants:1000,logins:5000,tables:10000,services:20",
     "BENCH_JOBS": "200,2000",
-    "BENCH_SIZES": "10x10,100x100,2x10@40,2x10x1@40,2x10x20@40",
+    "BENCH_SIZES": "10x10,2x10@40,2x10x1@40,2x10x20@40",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),
 }
 

@@ -154,3 +154,16 @@ def test_export_with_odd_names_applies_rebuilds_and_passes_the_offline_check(db,
     db.sql(*(f'DROP ROLE "{name}"' for name in odd))
     db.converge([str(file)])
     assert odd <= db.roles()
+
+
+def test_near_miss_among_the_databases_does_not_delay_an_expiry(db, others):
+    other = others("hr").info.dbname
+    options = {"databases": {f"{db.name}*": {}}, "login_db": None}
+    members = [{"name": "ana", "until": "2099-01-01"}]
+    manifest = {"roles": [{"name": "bi"}, {"name": "ana"}], "memberships": [{"role": "bi", "members": members}]}
+    assert not db.reconcile(manifest, approve=True, **options).failed
+    assert db.members("bi") == {"ana"}
+    db.state.execute("UPDATE role_reconcile.entry_expiry SET until = '2001-01-01'")
+    result = db.reconcile(manifest, exclude_databases=[other.upper()], **options)
+    assert result.failed and result.cause == "object_missing", result
+    assert db.members("bi") == set()

@@ -12,10 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.blanks import is_blank
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
-    CollectionAction,
-    find_unread_directories,
-)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import (
     PLAN_ARTIFACT,
     WORKFLOW_VARIABLE,
@@ -24,6 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job impor
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._console import show
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller import plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.ansible_files import find_unread_directories
 
 
 class ActionModule(CollectionAction):

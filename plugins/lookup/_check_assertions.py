@@ -49,7 +49,7 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.ansible_files import (
     find_unread_directories,
     load_database_files,
     load_manifest_files,

@@ -40,7 +40,7 @@ from typing import Any
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_database_files
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.ansible_files import load_database_files
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import ManifestFile
 
 

@@ -52,7 +52,7 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import requires_password
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.ansible_files import (
     load_database_files,
     load_manifest_files,
 )

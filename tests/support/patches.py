@@ -37,7 +37,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import (
-    cluster_run,
+    cluster_result,
     new_database,
     results,
     visits,
@@ -77,7 +77,7 @@ def limit_summary_length(characters: int) -> None:
 
 
 def limit_cluster_summary_length(characters: int) -> None:
-    _replace(cluster_run, "MAX_SUMMARY_LENGTH", characters)
+    _replace(cluster_result, "MAX_SUMMARY_LENGTH", characters)
 
 
 def limit_result_size(size: int) -> None:

@@ -14,6 +14,7 @@ import os
 import re
 import signal
 import socket
+import time
 from typing import Any, NoReturn
 from unittest import mock
 
@@ -188,21 +189,27 @@ def send_sigterm_after_check_mode() -> None:
     _replace(ReconcileTask, "build_result", signal_and_build)
 
 
-def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str) -> None:
-    """After the given call of one of ``STEPS``, send a signal or, for ``"backend"``, end the session."""
+def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str, database: str | None = None) -> None:
+    """After the given call of one of ``STEPS``, send a signal or, for ``"backend"``, end the session.
+
+    With ``database``, only the calls in that database count.
+    """
     module, name = STEPS[step]
     run_step = getattr(module, name)
     calls = itertools.count()
 
     def run_step_with_fault(db: Any, *args: Any) -> Any:
         value = run_step(db, *args)
-        if next(calls) != number:
+        if database not in (None, db.address.database) or next(calls) != number:
             return value
         if fault == "backend":
             with psycopg.connect(conninfo) as connection:
                 connection.execute("SELECT pg_terminate_backend(%s, 10000)", [db.connection.info.backend_pid])
         else:
             _signal_self(signal.Signals[fault])
+            # Python handles it in the main thread, which this one must not overtake.
+            while db.journal.signals.failure is None:
+                time.sleep(0.01)
         return value
 
     _replace(module, name, run_step_with_fault)

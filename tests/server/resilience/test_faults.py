@@ -266,15 +266,15 @@ def test_fault_in_any_part_leaves_the_rest_to_the_next_run(db: Database, fault: 
     tenants = Tenants(db, db.create_admin())
     planned = tenants.run(READER, check=True)
     parts = {"@cluster": planned.cluster, **planned.databases}
-    patch = partial(patches.inject_fault_in_part, fault, step, number, make_conninfo(**db.cluster.address(db.name)))
+    target = list(parts)[number]
+    conninfo = make_conninfo(**db.cluster.address(db.name))
+    patch = partial(patches.inject_fault_in_part, fault, step, 0, conninfo, parts[target]["server"]["database"])
     answer = db.run_module(READER, databases={"t_*": TENANT}, login_db=None, patch=patch, **tenants.admin)
 
     committed = ["@cluster", *tenants.select(CAN_READ)] if "app" in db.roles() else []
-    # The databases are applied concurrently, so which of them the fault hits or overtakes is a matter of timing.
-    if step == "commit":
-        assert len(committed) > number
-    elif fault != "SIGTERM" or number == 0:
-        assert len(committed) < len(parts)
+    assert (target in committed) == (step == "commit")
+    if fault == "backend" and number > 0:
+        assert {*committed, target} == set(parts)
     if fault != "SIGKILL":
         result = Trial.parse_result(answer)
         assert result.sql == [text for name in committed for text in parts[name]["sql"]]

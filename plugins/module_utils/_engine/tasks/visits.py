@@ -108,8 +108,9 @@ class Visit(Generic[_Value]):
                 on_finished()
 
     def _is_interruption(self, failure: Failure) -> bool:
+        """Return whether a signal explains the failure. A commit with an unknown outcome has a code of its own."""
         signal = self.journal.signals.failure
-        return signal is not None and (failure.sqlstate == _QUERY_CANCELED or failure.message.endswith(signal.message))
+        return signal is not None and (failure.sqlstate == _QUERY_CANCELED or failure.code == signal.code)
 
     def cancel(self) -> None:
         """After a signal, cancel the running statement, unless that could be the COMMIT."""

@@ -14,6 +14,7 @@ import os
 import re
 import signal
 import socket
+import threading
 import time
 from typing import Any, NoReturn
 from unittest import mock
@@ -230,6 +231,20 @@ def exit_before_commit(exit_code: int) -> None:
     _replace(commit_plan, "commit", lambda *_args, **_kwargs: os._exit(exit_code))
 
 
+def gather_store_reads(count: int) -> None:
+    """Make the first read of the store in a thread wait until ``count`` databases have asked for their records."""
+    read = store.Store._read
+    calls = itertools.count()
+
+    def gather_and_read(self: Any, readers: Any) -> Any:
+        if threading.current_thread() is not threading.main_thread() and next(calls) == 0:
+            while len(readers) + len(self._session.waiting) < count:
+                time.sleep(0.01)
+        return read(self, readers)
+
+    _replace(store.Store, "_read", gather_and_read)
+
+
 def stop_before_confirm() -> None:
     """Send the process SIGSTOP between the main commit and the state store's second write."""
     confirm = store.Store.confirm
@@ -388,8 +403,8 @@ def swap_database_before_confirm(conninfo: str) -> None:
             for statement in statements:
                 owner.execute(statement)
 
-    def check_and_rename(*args: Any) -> Any:
-        status = check_store(*args)
+    def check_and_rename(*args: Any, **options: Any) -> Any:
+        status = check_store(*args, **options)
         run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
         return status
 

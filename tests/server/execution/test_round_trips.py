@@ -6,11 +6,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any, NamedTuple
 
 import pytest
 
+from tests.support import patches
 from tests.support.harness import Database
+from tests.support.summaries import grant
 from tests.support.tenants import READER, TENANT, Tenants
 from tests.support.traffic import Traffic, record_traffic
 
@@ -66,7 +69,7 @@ def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bo
             assert few.statements == many.statements == 0
         else:
             assert many.statements > 5 * few.statements
-        assert few.round_trips == many.round_trips <= limit + 6 * has_store, run
+        assert few.round_trips == many.round_trips <= limit + 4 * has_store, run
 
 
 @pytest.mark.parametrize("is_superuser", [True, False])
@@ -80,6 +83,22 @@ def test_cluster_needs_few_round_trips(db: Database, is_superuser: bool) -> None
         assert sum(len(each.trips) for each in used) <= most_trips
         # No round trip only begins a transaction.
         assert not any("pg_backend_pid()," in trip[-1] for each in used for trip in each.trips)
+
+
+def test_databases_that_wait_for_the_store_share_a_read(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    databases = {
+        name: {"grants": [grant("app", "SELECT", "s", "t", until=f"{year}-01-01")]}
+        for year, name in enumerate(tenants.names, 2097)
+    }
+    assert not tenants.run(READER, databases).failed
+    patch = partial(patches.gather_store_reads, 3)
+    with record_traffic(db.server.socket_directory, db.server.port) as (directory, connections):
+        result = tenants.run(READER, databases, patch=patch, login_unix_socket=directory)
+    # With the records of another database, each would change its expiry.
+    assert not (result.failed or result.changed), result
+    # Two reads belong to the cluster part.
+    assert 2 < sum("max_duration" in statement for each in connections for statement in each.statements) <= 4
 
 
 def test_manifest_without_schemas_reads_no_objects(db: Database) -> None:

@@ -14,14 +14,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import timedelta
+from itertools import islice
 from typing import Any, NamedTuple
 
 from ..catalog.databases import IS_INVALID
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
 from ..common.timestamps import from_microseconds
-from ..db.queries import UNSIGNED_AGE, fetch
+from ..db.queries import UNSIGNED_AGE, Query, fetch
 from ..model.inheritance import TableName
 from ..model.policy import TemporaryAccessPolicy
 from ..model.records import (
@@ -39,6 +41,7 @@ from ..model.records import (
 )
 from ..model.snapshot import Identity, RoleRef
 from .schema import IS_ORIGINAL_ROW
+from .trust import VERSION_QUERY, check_version
 
 _Rows = Sequence[Sequence[Any]]
 
@@ -351,51 +354,79 @@ class _RecordBuilder:
         return fingerprints, orphaned
 
 
-def read_records(
-    connection: Connection, identity: Identity, status: StoreStatus, role_names: Mapping[int, str]
-) -> Records:
-    """Read the records of the cluster and of one database, in one round trip.
+class Reader(NamedTuple):
+    """A database that needs the records.
+
+    Attributes:
+        identity: The database.
+        role_names: The names to use for roles, by OID. Other roles keep the names that the store's connection sees.
+    """
+
+    identity: Identity
+    role_names: Mapping[int, str]
+
+
+def read_records(connection: Connection, status: StoreStatus, readers: Sequence[Reader]) -> list[Records]:
+    """Return the records of the cluster and of each reader's database, and end the transaction.
+
+    This takes one round trip, which also checks the store's version.
 
     Args:
         connection: A connection to the store, in the transaction that ran the trust check.
-        identity: The reconciled database.
         status: The result of the trust check.
-        role_names: The names to use for roles, by OID. Other roles keep the names that ``connection`` sees.
+        readers: At least one database. All are in the same cluster.
     """
-    cluster = identity.system_identifier
-    # A database that is yet to be created takes over the records of its name. The store's encoding may lack others.
-    name = identity.database if identity.database.isascii() else None
-    queries: list[tuple[str, tuple[Any, ...]]] = [
-        (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid, name)),
-        (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
+    cluster = readers[0].identity.system_identifier
+    shared: list[Query] = [
         (_TEMPORARY_ACCESS, (cluster,)),
         (_POLICIES, (cluster,)),
         (_REVOCATIONS, (cluster, cluster)),
         (_DIRECTORY_USERS, (cluster,)),
-        (_MANAGED_PASSWORDS, (cluster, identity.database_oid)),
         (_ROLES, ()),
     ]
     if status.fingerprint_problem is None:
-        queries.append((_FINGERPRINTS, (cluster,)))
+        shared.append((_FINGERPRINTS, (cluster,)))
     elif status.password_record_problem is None:
-        queries.append((_PASSWORD_RECORDS, (cluster,)))
-    expiries, overdue, temporary, policies, revocations, users, passwords, roles, *optional = fetch(connection, queries)
+        shared.append((_PASSWORD_RECORDS, (cluster,)))
+    own = [query for reader in readers for query in _list_own_queries(reader.identity)]
+    # With the ROLLBACK as the last command of the batch, the next reader need not wait for it.
+    version, *rest = fetch(connection, [VERSION_QUERY, *shared, *own, ("ROLLBACK", ())])
+    if problem := check_version(status.database, version):
+        return [Records(replace(status, read_problem=problem))] * len(readers)
+    results = iter(rest)
+    temporary, policies, revocations, users, roles, *optional = islice(results, len(shared))
 
-    builder = _RecordBuilder(identity, roles, role_names)
-    fingerprint_rows = optional[0] if optional else []
-    fingerprints, orphaned_fingerprints = builder.build_fingerprints(fingerprint_rows)
-    return Records(
-        status=status,
-        expiries=tuple(map(builder.build_expiry, expiries)),
-        overdue_databases=tuple(name for (name,) in overdue),
-        temporary_access=tuple(map(builder.build_temporary_access, temporary)),
-        temporary_access_policies=dict(map(builder.build_policy, policies)),
-        revocations=tuple(map(builder.build_revocation, revocations)),
-        directory_users=tuple(map(builder.build_directory_user, users)),
-        managed_passwords=tuple(ManagedPassword(*row) for row in passwords),
-        fingerprints=fingerprints,
-        orphaned_fingerprints=orphaned_fingerprints,
-    )
+    records = []
+    for identity, role_names in readers:
+        expiries, overdue, passwords = islice(results, len(own) // len(readers))
+        builder = _RecordBuilder(identity, roles, role_names)
+        fingerprints, orphaned_fingerprints = builder.build_fingerprints(optional[0] if optional else [])
+        records.append(
+            Records(
+                status=status,
+                expiries=tuple(map(builder.build_expiry, expiries)),
+                overdue_databases=tuple(name for (name,) in overdue),
+                temporary_access=tuple(map(builder.build_temporary_access, temporary)),
+                temporary_access_policies=dict(map(builder.build_policy, policies)),
+                revocations=tuple(map(builder.build_revocation, revocations)),
+                directory_users=tuple(map(builder.build_directory_user, users)),
+                managed_passwords=tuple(ManagedPassword(*row) for row in passwords),
+                fingerprints=fingerprints,
+                orphaned_fingerprints=orphaned_fingerprints,
+            )
+        )
+    return records
+
+
+def _list_own_queries(identity: Identity) -> list[Query]:
+    cluster = identity.system_identifier
+    # A database that is yet to be created takes over the records of its name. The store's encoding may lack others.
+    name = identity.database if identity.database.isascii() else None
+    return [
+        (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid, name)),
+        (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
+        (_MANAGED_PASSWORDS, (cluster, identity.database_oid)),
+    ]
 
 
 def read_history(connection: Connection) -> list[tuple[Any, ...]]:

@@ -9,10 +9,11 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ..catalog.event_triggers import naming_event_triggers
@@ -56,6 +57,14 @@ WHERE pg_get_userbyid(defaclrole) = current_user AND a.grantee <> defaclrole
 """
 
 
+@dataclass
+class _Request:
+    """A call of ``Store.read``, and its answer if another thread has read that."""
+
+    reader: reads.Reader
+    records: Records | None = None
+
+
 class _Session:
     """The store's connection and what is known about it, which threads share.
 
@@ -66,6 +75,7 @@ class _Session:
         unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
         last_status: The status that the latest transaction found.
         others: The result of ``find_elsewhere``.
+        waiting: The reads that wait for the lock, and that the next reading transaction answers together.
     """
 
     def __init__(self, login: Background[Database] | None) -> None:
@@ -75,6 +85,7 @@ class _Session:
         self.unavailable: StoreStatus | None = None
         self.last_status: StoreStatus | None = None
         self.others: OtherStores | None = None
+        self.waiting: deque[_Request] = deque()
 
 
 class Store:
@@ -146,26 +157,36 @@ class Store:
         Roles are named as in ``state``, if given. The store's own view differs after a concurrent rename, and for
         non-ASCII names if its database has another encoding.
         """
-        with self._session.lock:
-            return self._read(state)
-
-    def _read(self, state: Snapshot | None) -> Records:
         roles = () if state is None else state.roles.values()
+        request = _Request(reads.Reader(self._identity, {role.oid: role.name for role in roles}))
+        waiting = self._session.waiting
+        waiting.append(request)
+        with self._session.lock:
+            if request.records is not None:
+                return request.records
+            # A transaction must begin after the requests that it answers, so later ones wait for the next.
+            others = [each for each in [waiting.popleft() for _each in range(len(waiting))] if each is not request]
+            records, *answers = self._read([each.reader for each in (request, *others)])
+            for other, answer in zip(others, answers):
+                other.records = answer
+            return records
+
+    def _read(self, readers: Sequence[reads.Reader]) -> list[Records]:
         if self._session.unavailable is not None:
-            return Records(self._session.unavailable)
+            return [Records(self._session.unavailable)] * len(readers)
         try:
-            with self._transaction(writing=False) as (db, status):
+            with self._transaction(writing=False, defers_version=True) as (db, status):
                 if status.read_problem is not None or not status.exists:
-                    return Records(status)
-                return reads.read_records(
-                    db.connection, self._identity, status, {role.oid: role.name for role in roles}
-                )
+                    return [Records(status)] * len(readers)
+                answers = reads.read_records(db.connection, status, readers)
+                self._session.last_status = answers[0].status
+                return answers
         except Failure as failure:
             self._managed.journal.signals.resume()  # Raises if the failure came from a signal.
             problem = failure.to_problem()
             reachable = failure.code != UNUSABLE
             self._session.unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
-            return Records(self._session.unavailable)
+            return [Records(self._session.unavailable)] * len(readers)
 
     def probe(self) -> StoreStatus:
         """Return the status that the latest transaction found, reading the store only if there has been none."""
@@ -242,7 +263,7 @@ class Store:
             _commit(db, interruptible=False)
 
     @contextmanager
-    def _transaction(self, *, writing: bool) -> Iterator[tuple[Database, StoreStatus]]:
+    def _transaction(self, *, writing: bool, defers_version: bool = False) -> Iterator[tuple[Database, StoreStatus]]:
         """Begin a transaction and run the trust check in it. Anything uncommitted is rolled back afterward."""
         if writing and self._managed.settings.check_mode:
             raise RuntimeError("check mode must not write to the state store")
@@ -254,7 +275,7 @@ class Store:
                 db = self._connect()
                 transaction = Transaction(db.connection, db.settings, read_only=not writing)
                 try:
-                    with self._check(db, transaction, writing=writing) as status:
+                    with self._check(db, transaction, writing=writing, defers_version=defers_version) as status:
                         yield db, status
                     return
                 except Failure as failure:
@@ -270,11 +291,15 @@ class Store:
             raise unreachable
 
     @contextmanager
-    def _check(self, db: Database, transaction: Transaction, *, writing: bool) -> Iterator[StoreStatus]:
+    def _check(
+        self, db: Database, transaction: Transaction, *, writing: bool, defers_version: bool
+    ) -> Iterator[StoreStatus]:
         watching = watch_blockers(db, lambda: transaction.process, self._find_termination_reason)
         with watching, rolled_back_on_exit(db.connection, read_only=not writing):
             cluster = self._identity.system_identifier
-            status = check_store(db.connection, self._database, self._owner, db.settings.plan_for, cluster)
+            status = check_store(
+                db.connection, self._database, self._owner, db.settings.plan_for, cluster, defers_version=defers_version
+            )
             self._session.last_status = status
             if writing:
                 _raise_problem(status.read_problem or status.write_problem)

@@ -174,6 +174,8 @@ SELECT pubname FROM pg_publication
 WHERE puballtables OR oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = {_SCHEMA_OID})
 """
 
+VERSION_QUERY: Query = (f"SELECT version::text FROM {STORE_SCHEMA}.{VERSION_TABLE}", ())
+
 
 class _Environment(NamedTuple):
     """The row of ``_ENVIRONMENT``. ``superusers`` are in OID order, and ``database_owner`` is None if it is one."""
@@ -207,6 +209,8 @@ def check_store(
     state_owner: str | None,
     plan_for: AdminLogin | None = None,
     cluster: str = "",
+    *,
+    defers_version: bool = False,
 ) -> StoreStatus:
     """Return the condition of the store. Its tables may be used only if the result has no ``read_problem``.
 
@@ -216,6 +220,8 @@ def check_store(
         state_owner: A role to trust in addition to superusers and the admin login.
         plan_for: The admin login, if a reviewer is connected. The ``write_problem`` then concerns the admin login.
         cluster: The system identifier to expect if this connection can read it, or an empty string if it is unknown.
+        defers_version: Whether the caller saves a round trip by sending ``VERSION_QUERY`` with its own queries. It must
+            call ``check_version`` before it uses their rows.
 
     Raises:
         Failure: The connection leads to another cluster, as it can through a pooler.
@@ -247,7 +253,7 @@ def check_store(
         shares_database=environment.shares_database,
     )
     if environment.has_schema:
-        status = _check_schema(connection, status, environment, schema_rows)
+        status = _check_schema(connection, status, environment, schema_rows, defers_version)
     if plan_for is not None and (problem := find_login_problem(connection, plan_for)):
         return replace(status, write_problem=problem)
     if status.exists or status.read_problem is not None:
@@ -256,7 +262,11 @@ def check_store(
 
 
 def _check_schema(
-    connection: Connection, status: StoreStatus, environment: _Environment, schema_rows: list[Rows]
+    connection: Connection,
+    status: StoreStatus,
+    environment: _Environment,
+    schema_rows: list[Rows],
+    defers_version: bool,
 ) -> StoreStatus:
     """Return the status with the findings about an existing schema and the tables in it, if any."""
     owner_rows, grants, table_rows, grantee_rows, reader_rows = schema_rows
@@ -275,7 +285,7 @@ def _check_schema(
 
     problem = _check_owners(status) or _check_grants(status, grants)
     if problem is None and tables:
-        problem = _check_tables(connection, status.database, tables)
+        problem = _check_tables(connection, status.database, tables, defers_version)
     if problem is not None:
         return replace(status, read_problem=problem)
     if not tables:
@@ -331,19 +341,18 @@ def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Finding
     return None
 
 
-def _check_tables(connection: Connection, database: str, tables: dict[str, _Table]) -> Finding | None:
+def _check_tables(
+    connection: Connection, database: str, tables: dict[str, _Table], defers_version: bool
+) -> Finding | None:
     """Return a problem if the store has another version, or if a table deviates from its definition."""
-    # The version comes first, because another release may define the remaining tables differently.
-    problem = _check_definition(database, VERSION_TABLE, tables)
-    if problem is None and tables[VERSION_TABLE].readable:
-        problem = _check_version(connection, database)
-    if problem is not None:
+    if problem := _check_definition(database, VERSION_TABLE, tables):
         return problem
-    for name in TABLES:
-        problem = _check_definition(database, name, tables)
-        if problem is not None:
-            return problem
-    return None
+    problem = next(filter(None, (_check_definition(database, name, tables) for name in TABLES)), None)
+    if not tables[VERSION_TABLE].readable or (defers_version and problem is None):
+        return problem
+    # The version comes first, because another release may define the remaining tables differently.
+    (rows,) = fetch(connection, [VERSION_QUERY])
+    return check_version(database, rows) or problem
 
 
 def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Finding | None:
@@ -361,8 +370,8 @@ def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Fi
     )
 
 
-def _check_version(connection: Connection, database: str) -> Finding | None:
-    (rows,) = fetch(connection, [(f"SELECT version::text FROM {STORE_SCHEMA}.{VERSION_TABLE}", ())])
+def check_version(database: str, rows: Rows) -> Finding | None:
+    """Return a problem unless the rows of ``VERSION_QUERY`` have the version of this release."""
     found = join_names([version for (version,) in rows])
     if found == str(VERSION):
         return None

@@ -2,24 +2,31 @@
 # The entries of a section are sorted alphabetically, so each begins with its topic.
 release_summary: |
   With default settings, a run now destroys nothing without an approval, and changes only the server that it names.
-  Access that the manifest closes must be closed in effect, and expiries and password rotations need no further apply.
+  Access that the manifest closes must be closed in effect, a misspelled name or a blank value is an error, and expiries
+  and password rotations need no further apply.
 
   State stores, plan files and exports from 1.0.0 need no migration. To upgrade:
 
-  1. Install this version in all jobs at once, including the one that runs ``revoke_expired``.
-  2. If you copied ``site.yml`` from the starter project or the AWX guide, or ``audit.yml`` from the audit guide, update
-     it as described under ``site.yml`` and "Finding codes" below.
-  3. Make the edits that the breaking changes require. Then run with ``--check``, and review the plan and its warnings.
-  4. Apply that plan, even if the manifest is unchanged, and run the drift check. A plan that 1.0.0 saved is stale if it
-     involves an expiry or terminates sessions in one of the new ways.
+  1. Make the edits that the breaking changes require in your manifests, inventory and playbooks. Do not rely on step 4 to
+     find them, because some change a result without an error.
+  2. If you copied ``site.yml`` from the starter project or the AWX guide, replace it as described under "Security
+     fixes". If you copied ``audit.yml`` from the audit guide, replace ``no_match`` with ``access_open`` in it.
+  3. Install this version in all jobs at once, including the one that runs ``revoke_expired``.
+  4. Run with ``--check``, and review the plan and its warnings. A plan that 1.0.0 saved is stale if it involves an
+     expiry, terminates sessions in one of the new ways, or has a name or a comment that is now escaped for job logs.
+  5. Apply that plan, even if the manifest is unchanged, and run the drift check.
+  6. If you have run suggested SQL that created a role on PostgreSQL 16 or later, revoke the admin login's membership as
+     described under "Security fixes".
 major_changes:
   - >-
     Closed access - ``state: absent``, ``exclusive: true`` and ``inherit: false`` must hold for effective access. A plan
     that would open the access fails with ``access_open``. If it is open already, an apply commits the rest and then
-    fails, and so do both checks. See ``docs/reference/closed-access.md``.
+    fails, and so do both checks. The entries of a pgroles file only cause a note. See
+    ``docs/reference/closed-access.md``.
   - >-
     Expiries - an expiry also revokes the USAGE that the entry implied, unless the role still needs it, and an expired
-    role's default privileges. The drift check then passes without another apply.
+    role's default privileges. The drift check then passes without another apply. If the role keeps its USAGE on a schema
+    because it owns objects there, the run warns with ``owner_keeps_usage``.
 breaking_changes:
   - >-
     Assertions - a schema or an object that an assertion names must exist. Correct the name, move the assertion to the
@@ -50,14 +57,14 @@ breaking_changes:
     schema. To keep them, set ``future: false``.
   - >-
     Closed access - ``inherit: false`` on a role or a membership fails if the role inherits anyway. Give each of its
-    inheriting memberships ``inherit: false`` or ``inherit: true``.
+    inheriting memberships ``inherit: false`` or, as one with ``until`` requires, ``inherit: true``.
   - >-
     Closed access - a plan stops at a guard if a pattern would give a role a view, a materialized view or a partition
     that gets around its row security or a hidden column. The drift check fails if the role has one already, also with
     an export from 1.0.0. Name the object in an entry for that role, or close it with ``except`` or ``state: absent``.
   - >-
-    Connections - ``PGHOSTADDR`` is refused together with ``login_host``. Unset it, or set ``hostaddr`` in
-    ``connect_params``.
+    Connections - ``PGHOSTADDR`` is refused together with ``login_host`` or ``login_unix_socket``. Unset it, or set
+    ``hostaddr`` in ``connect_params``.
   - >-
     Connections - a ``role`` in ``PGOPTIONS`` or in libpq's ``options`` is refused, so use ``session_role``.
     ``default_transaction_read_only`` there is refused in a task that can write. Remove it, or run in check mode.
@@ -69,9 +76,26 @@ breaking_changes:
     ``target_session_attrs`` in ``connect_params``. An apply, an expiry run and a revocation of temporary access fail on
     a standby even if they find nothing to change, so run them on the primary only.
   - >-
+    Directories - the ``ldap_sync`` playbook and the ``ldap_manifest`` filter count a user's primary group in Active
+    Directory as a membership. If you map ``Domain Users``, or a group that contains it, nearly every account now gets a
+    login, so map a narrower group. Let the bind account read ``primaryGroupID`` and ``objectSid``. In a search of your
+    own, request both, and add ``base64_attributes: [objectSid]``. That option, which the playbook sets too, requires
+    ``community.general`` 7.0.0 or later.
+  - >-
+    Directories - a member that is listed under both ``members`` and ``except`` of an entry with ``manage_logins`` is no
+    longer created, given LOGIN or recorded as a directory user. Declare it in ``roles`` if it has to be created. If an
+    earlier run gave it LOGIN by mistake, declare it with ``login: false``.
+  - >-
+    Directories - a group with a ranged member list, which could count as empty, is refused unless ``memberOf`` confirms
+    its members. Let the bind account read that attribute, and request it in a search of your own.
+  - >-
     Expiries - if a manifest has an ``until`` in the future, the first plan records the implied USAGE and the default
     privileges that end with it, and the drift check fails until you apply that plan. Outside managed schemas, a USAGE
     that 1.0.0 has implied does not expire, so revoke it with ``state: absent`` once the role no longer needs it.
+  - >-
+    Expiries - the guards and ``max_revokes`` count the existing objects on which the expiry of a role's default
+    privileges revokes a privilege. If a role's ``until`` stops the plan, check the date, and approve the plan or raise
+    the limit.
   - >-
     Expiries - a role that can create objects in a schema through an expiring group gets USAGE on it directly from the
     next apply, and keeps that only if it owns objects there at the expiry.
@@ -83,11 +107,29 @@ breaking_changes:
     ``dest``, or delete the file first. A file from 1.0.0 has no checksum in its first line, so it is replaced if it
     still has the layout of an export, and a copy is kept in a ``.bak`` file.
   - >-
-    Finding codes - an assertion's missing object is reported as ``access_open`` instead of ``no_match``. A copy of the
-    audit guide's ``audit.yml`` passes despite such an object until you replace ``no_match`` with ``access_open`` in it.
-    ``owner_keeps_privileges``, ``membership_inherits`` and, except for an expiry, ``access_remains`` are now
-    ``access_open`` too, and ``row_security_bypassed`` is ``restriction_bypassed``. Update any playbook that tests for
-    them.
+    Finding codes - an assertion's missing object is reported as ``access_open`` instead of ``no_match``, so a playbook
+    that tests for the latter passes despite it. ``owner_keeps_privileges``, ``membership_inherits`` and, except for an
+    expiry, ``access_remains`` are now ``access_open`` too, and ``row_security_bypassed`` is ``restriction_bypassed``.
+    Update any playbook that tests for these codes.
+  - >-
+    Manifests - a name or pattern that matches nothing is an error if it would match an existing role, schema, object or
+    database apart from a slip, such as its case, a stray character at either end, commas instead of a list, a LIKE
+    wildcard or a schema prefix. Correct the name. If the two differ on purpose, name the existing one too, and delete a
+    retirement whose role is gone. Such a directory user is omitted with a warning. See "Near misses" in
+    ``docs/reference/manifest.md``.
+  - >-
+    Manifests - a name or pattern that is enclosed in curly quotes, or begins or ends with a space or an invisible
+    character, is an error unless it matches something, and always in the offline check. Retype it. If a role or object
+    really has such a name, take its entry from a new export.
+  - >-
+    Manifests - an unquoted element of ``search_path`` or ``temp_tablespaces`` cannot have capitals. Write it in
+    lowercase, as ``ALTER ROLE`` reads it, or enclose it in double quotes within the value to keep the current setting.
+  - >-
+    Manifests - a directory's files are read whatever the case of their suffix, as in ``AUDIT.YML``, and a name such as
+    ``audit.yml.txt`` or a manifest with the suffix ``.json`` is an error there. Rename or move any such file.
+  - >-
+    Manifests - the size, the nesting and the expanded entries are limited, for example to 32 MiB for a file and to
+    500,000 entries. Split a larger manifest by database. See "Limits" in ``docs/reference/manifest.md``.
   - >-
     Passwords - a plan fails if ``pg_stat_statements`` or nested statement logging would record a password verifier. Run
     the suggested ``GRANT SET ON PARAMETER``, or set the new option ``allow_verifier_logging`` if nobody can.
@@ -100,9 +142,13 @@ breaking_changes:
     ``plan_too_large``. A playbook that tests for another code, such as ``not_approved``, must look in
     ``findings[].code``.
   - >-
+    pgroles files - as in pgroles, ``"*"`` no longer covers foreign tables, and undeclared privileges on them are no
+    longer revoked. Those that an earlier apply has granted stay. To revoke them, list the schema under ``schemas`` in an
+    inline manifest. To grant a privilege on a foreign table, name it with ``type: table``.
+  - >-
     Playbooks - every playbook that connects obeys ``expected_system_identifier``, and verifies the server with the
-    variable ``ca_cert`` if the connection has no other CA file. If your ``ca_cert`` is meant for another service, set
-    ``sslrootcert`` in ``connect_params``, or ``ssl_mode: disable``.
+    variable ``ca_cert`` or ``ssl_rootcert`` if the connection has no other CA file. If yours is meant for another
+    service, set ``sslrootcert`` in ``connect_params``, or ``ssl_mode: disable``.
   - >-
     Playbooks - ``check_drift`` and ``check_pull_request`` also read ``update_password``, ``allow_cleartext`` and
     ``allow_verifier_logging``. Rename any such variable that is meant for another role.
@@ -122,7 +168,7 @@ breaking_changes:
     privileges. Grant ``pg_signal_backend`` to the admin login, or the apply fails after its commit if such a session is
     open.
   - >-
-    Sessions - a plan script terminates the sessions that an apply would, instead of listing the statements in its
+    Sessions - a plan script terminates the sessions that an apply would, instead of only listing the statements in its
     header. Run it as a member of ``pg_signal_backend``, or it fails after its commit if such a session is open.
   - >-
     State store - a plan that would create a second store fails, and so does an export that finds the store elsewhere or
@@ -131,12 +177,19 @@ breaking_changes:
     ``state_db``, run ``revoke_expired`` for the other until its temporary memberships have ended, and then drop its
     schema ``role_reconcile``.
 security_fixes:
+  - Assertions - ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` counts as superuser access.
+  - >-
+    Job logs - a name such as ``::error::x``, ``##[error]x`` or ``##vso[...]`` is escaped in printed text and in SQL, so
+    that the runner of GitHub Actions or Azure Pipelines does not take it for a command.
   - >-
     ``site.yml`` of the starter project and of the AWX guide - it ignored settings in the inventory, such as
-    ``expected_system_identifier``, and would ignore ``allow_verifier_logging`` too. Replace your copy with
-    ``examples/starter/site.yml`` or the one in ``docs/how-to/awx.md``, which import the new ``apply`` playbook. Like
-    the checks, that resolves paths against the current directory, and reads only the ``group_vars`` and ``host_vars``
-    next to the inventory, so move any that are next to ``site.yml`` first.
+    ``expected_system_identifier``. Replace your copy with ``examples/starter/site.yml`` or the one in
+    ``docs/how-to/awx.md``, which import the new ``apply`` playbook. Like the checks, that resolves paths against the
+    current directory, and reads only the ``group_vars`` and ``host_vars`` next to the inventory, so move any that are
+    next to ``site.yml`` first. Give a lookup in its variables an absolute path.
+  - >-
+    Starter project - GitLab can truncate a password at a ``$``. In a pipeline that you have set up, mask each secret and
+    clear its "Expand variable reference".
   - >-
     Suggested SQL - on PostgreSQL 16 and later, a script that created a role let the admin login inherit its privileges,
     whatever that login's ``createrole_self_grant``. If you have run one, check ``who_can -e role=ADMIN``, and have the
@@ -151,6 +204,9 @@ minor_changes:
     replacing it. It does so once for each review from 1.0.0, whose edits it cannot detect.
   - Connections - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.
   - >-
+    Connections - the hint for a failed login says if the password has stray whitespace, and if libpq has ignored the
+    password file because of its permissions.
+  - >-
     Expiries - the run that revokes expired or temporary access says how late it was, and warns with ``expiry_late``
     after 30 minutes. The starter's README explains how late its schedules can be, and how to hand them over.
   - >-
@@ -159,27 +215,48 @@ minor_changes:
     Passwords - a login with ``managed_password`` needs no secret once its ``until`` has passed, and the
     ``password_logins`` lookup omits it.
   - >-
+    Performance - tasks wait for fewer network round trips. With ``databases``, up to four databases are applied at a
+    time, so they no longer commit in the order of their names. Results keep that order, and an apply needs no more
+    connections than its planning.
+  - >-
+    Performance - plans with thousands of column grants, reports with many passwords or databases, and pg_access_info
+    without ``roles`` or ``tables`` take less time or memory.
+  - >-
+    pgroles files - if advice names a key that a pgroles file or the operator's resources refuse, a further sentence
+    says where it belongs.
+  - >-
     Plans - narrowing a privilege to some columns names the columns that each role loses. In ``access_changes``, an item
     with ``only_columns`` lists them in ``columns``, which used to be empty.
   - >-
     Plans - the row security policies that start or stop applying to a role through its memberships are named, also for
-    temporary access, including the restrictive policies that it escapes.
+    temporary access. Their items in ``access_changes`` have no privileges.
   - 'Plans - a declared privilege is flagged if it needs a USAGE that ``state: absent`` revokes.'
   - Playbooks - the new ``apply`` playbook applies manifests with the variables that the checks read.
   - >-
     Retirements - the plan names the roles that lose the retired role's default privileges, unless those of the new
     owner give them the same.
   - Retirements - if a manifest entry can give the admin login a missing privilege, the hint offers it before any SQL.
+  - >-
+    Starter project - the GitHub workflows no longer need ``setup-python`` or Git 2.38. Its README lists the remaining
+    requirements.
 bugfixes:
+  - AWX - workflow jobs pass their check in the fork Ascender, which omits variables from its job lists.
+  - AWX - a failed request to the API is attributed to the token only for the statuses 401 and 403.
   - Connections - all connections of a task go to the server that the first one reached.
   - Connections - wherever a ``hostaddr`` selects the server, the output and the scripts name that address.
   - Connections - a service with an empty item in ``port`` fails over to its other hosts.
+  - Directories - a truncated group that is neither mapped nor nested in a mapped one no longer fails the run.
   - Expiries - an expiry no longer breaks the foreign key checks on the tables that the role owns.
   - Expiries - adding ``until`` to INSERT on ``"*"`` also revokes the default privilege on sequences that it implied.
   - Expiries - a lasting grant no longer relies on an expiring USAGE of PUBLIC.
   - >-
     Expiries - the summary no longer advises deleting an assertion, or a role that other entries would then grant
     access.
+  - Manifests - JSON with an escaped emoji is read, and a time zone offset such as ``+01:75`` is refused in a file.
+  - >-
+    Manifests - the error for an encoding other than UTF-8, a control character or an indenting tab names the file, the
+    line and the cause.
+  - Plans - a plan file can have a byte order mark.
   - Plans - one that leaves a database out no longer says that an override is unneeded.
   - Retirements - an object that the role receives while the run is in progress is no longer dropped.
   - >-

@@ -16,7 +16,8 @@ from ..db.queries import Reader, read, read_together
 from ..model.initial_privileges import InitialPrivilege
 from ..model.snapshot import ObjectList, Snapshot
 from .extensions import query_extension_schemas
-from .objects import query_objects, query_schemaless_objects_with_acl
+from .objects import query_objects
+from .schemaless import query_schemaless_objects_with_acl
 
 #: The system schemas whose objects are permanent and accept grants.
 _SYSTEM_SCHEMAS = ("pg_catalog", "information_schema", STORE_SCHEMA)

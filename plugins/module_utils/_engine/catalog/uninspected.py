@@ -18,7 +18,7 @@ from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.object_id import ObjectId
 from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
-from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
+from .schemaless import SCHEMALESS_CATALOGS, SchemalessCatalog
 
 # The bootstrap superuser (OID 10) owns all parameters.
 _CATALOGS = {

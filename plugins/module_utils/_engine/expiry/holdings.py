@@ -16,8 +16,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ..catalog.columns import query_serial_sequences
+from ..catalog.default_acls import query_default_acls
 from ..catalog.inheritance import query_inheritance
-from ..catalog.objects import query_default_acls, query_objects, query_serial_sequences
+from ..catalog.objects import query_objects
 from ..common.driver import Connection
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..db.queries import read_together

@@ -18,10 +18,12 @@ from ..access.grants import TABLE_KINDS, Grants
 from ..access.role_sets import IMMEDIATE, PUBLIC_BIT
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
 from ..catalog.cluster import query_settings, read_cluster
+from ..catalog.default_acls import query_default_acls
 from ..catalog.extensions import add_extension_schemas
 from ..catalog.inheritance import query_inheritance
-from ..catalog.objects import query_default_acls, query_objects, query_schemaless_objects_with_acl
+from ..catalog.objects import query_objects
 from ..catalog.row_sources import query_row_sources
+from ..catalog.schemaless import query_schemaless_objects_with_acl
 from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure

@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ..catalog.built_in import INITIAL_ACLS
-from ..catalog.objects import UNTRUSTED_LANGUAGES, query_serial_sequences
+from ..catalog.columns import query_serial_sequences
+from ..catalog.schemaless import UNTRUSTED_LANGUAGES
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch, fetch_optional, read
 from ..model.acl import Acl

@@ -18,9 +18,9 @@ from dataclasses import replace
 
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
+from ..catalog.default_acls import query_default_acls
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
-from ..catalog.objects import query_default_acls
 from ..catalog.owners import read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding

@@ -13,8 +13,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ...catalog.cluster import query_cluster
+from ...catalog.default_acls import query_default_acls
 from ...catalog.event_triggers import query_event_triggers
-from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects
+from ...catalog.objects import query_objects
+from ...catalog.schemaless import query_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure, as_failure
 from ...common.findings import Finding, join_names

@@ -15,7 +15,9 @@ from typing import Any
 
 from ...catalog.cluster import query_database_owners, query_restricted_grantees
 from ...catalog.code_use import query_code_use
-from ...catalog.objects import query_all_schemaless_objects, query_objects, read_column_names
+from ...catalog.columns import read_column_names
+from ...catalog.objects import query_objects
+from ...catalog.schemaless import query_all_schemaless_objects
 from ...catalog.uninspected import read_uninspected
 from ...common.driver import Connection, psycopg
 from ...common.grouping import select

@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence, Set
 
-from ...catalog.objects import query_relations_by_column, query_serial_sequences, read_routine_types
+from ...catalog.columns import query_relations_by_column, query_serial_sequences
+from ...catalog.signatures import read_routine_types
 from ...common.driver import Connection, psycopg
 from ...common.failure import as_failure
 from ...common.findings import Finding

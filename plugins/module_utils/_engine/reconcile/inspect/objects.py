@@ -13,21 +13,16 @@ from dataclasses import dataclass, field, replace
 
 from ...catalog.built_in import add_initial_state
 from ...catalog.cluster import check_cluster, query_settings, read_cluster
+from ...catalog.columns import query_all_columns
+from ...catalog.default_acls import query_default_acls
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
-from ...catalog.objects import (
-    query_all_columns,
-    query_default_acls,
-    query_foreign_tables,
-    query_has_user_objects,
-    query_objects,
-    query_schemaless_objects,
-    query_schemaless_objects_with_acl,
-    query_triggers,
-)
+from ...catalog.objects import query_foreign_tables, query_has_user_objects, query_objects
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...catalog.row_sources import query_row_sources
+from ...catalog.schemaless import query_schemaless_objects, query_schemaless_objects_with_acl
+from ...catalog.triggers import query_triggers
 from ...common.driver import Connection
 from ...common.privileges import COVERS, NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together

@@ -29,20 +29,19 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import GrantEntry, Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold_name
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     DatabaseRow,
     Object,
     ObjectGroup,
     ObjectList,
-    Role,
     Schema,
-    Server,
-    Setting,
-    Snapshot,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import GrantEntry, Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import Role
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import Server, Setting
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold_name
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )

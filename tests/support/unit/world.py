@@ -38,23 +38,24 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Parent,
     TableName,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PUBLIC_REF,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     DatabaseRow,
     DefaultAcl,
-    Membership,
     Object,
     ObjectGroup,
     ObjectList,
+    Schema,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import (
+    PUBLIC_REF,
+    Membership,
     Role,
     RoleRef,
-    Schema,
-    Server,
-    Setting,
-    Snapshot,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import Server, Setting
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,

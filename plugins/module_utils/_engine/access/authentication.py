@@ -16,7 +16,8 @@ from typing import Any, NamedTuple, Optional
 
 from ..common.services import IAM_GROUP_MARKER, MARKER_GROUPS
 from ..model.memberships import Memberships
-from ..model.snapshot import HbaRule, Snapshot
+from ..model.server import HbaRule
+from ..model.snapshot import Snapshot
 
 #: The database keywords that match the databases named like a login's groups.
 _SAME_ROLE = frozenset({"samerole", "samegroup"})

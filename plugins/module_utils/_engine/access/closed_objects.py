@@ -14,7 +14,8 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from ..common.privileges import PUBLIC_OID
 from ..model.acl import Acl
 from ..model.memberships import Memberships
-from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..model.objects import Object, ObjectGroup
+from ..model.snapshot import Snapshot
 from .grants import list_predefined_privileges
 
 

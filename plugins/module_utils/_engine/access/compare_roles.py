@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from ..model.memberships import DATABASE_OWNER
-from ..model.snapshot import Role
+from ..model.roles import Role
 from .changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, MEMBER, SET_ROLE, AccessChange, ChangeCollector, Transition
 from .effective import EffectiveAccess
 from .grants import GroupKey

@@ -12,7 +12,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 
 from ..model.object_id import ObjectId
-from ..model.snapshot import Object, ObjectList, Snapshot
+from ..model.objects import Object, ObjectList
+from ..model.snapshot import Snapshot
 from .grants import TABLE_KINDS, UNCONDITIONAL, AccessGroup, Conditions, Grants, GroupKey
 from .obstacles import NO_POLICY, Obstacle, measure_impact
 from .prerequisites import Prerequisites

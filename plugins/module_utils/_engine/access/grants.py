@@ -15,7 +15,8 @@ from typing import NamedTuple
 from ..common.privileges import KINDS
 from ..model.acl import Acl
 from ..model.acl_lookup import list_shared_groups
-from ..model.snapshot import ObjectGroup, ObjectList, Snapshot
+from ..model.objects import ObjectGroup, ObjectList
+from ..model.snapshot import Snapshot
 from .role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, RoleGraph, RoleSet, Users
 
 #: The pseudo-privilege of ownership, which allows altering and dropping an object and granting privileges on it.

@@ -12,7 +12,7 @@ from collections.abc import Container, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from ..model.snapshot import Object
+from ..model.objects import Object
 from .grants import RELATION_KINDS, AccessGroup, Grants, GroupKey
 from .role_sets import EVERY_ROLE, RoleSet
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ..model.snapshot import Object
+from ..model.objects import Object
 from .effective import EffectiveAccess
 from .grants import AccessGroup, GroupKey
 from .role_sets import to_key

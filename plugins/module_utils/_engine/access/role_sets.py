@@ -20,7 +20,8 @@ from typing import NamedTuple
 
 from ..common.privileges import PUBLIC_OID, is_predefined
 from ..model.memberships import Memberships
-from ..model.snapshot import Role, Snapshot
+from ..model.roles import Role
+from ..model.snapshot import Snapshot
 
 #: A set of roles. Bit n stands for ``RoleGraph.names[n]``, so a single role is a power of two.
 RoleSet = int

@@ -14,7 +14,8 @@ from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
 from ..db.queries import Reader, read, read_together
 from ..model.initial_privileges import InitialPrivilege
-from ..model.snapshot import ObjectList, Snapshot
+from ..model.objects import ObjectList
+from ..model.snapshot import Snapshot
 from .extensions import query_extension_schemas
 from .objects import query_objects
 from .schemaless import query_schemaless_objects_with_acl

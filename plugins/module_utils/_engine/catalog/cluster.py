@@ -34,20 +34,11 @@ from ..db.queries import (
     select_nested_logs,
 )
 from ..model.dependencies import OpenSession
+from ..model.objects import DatabaseRow, Schema
+from ..model.roles import Membership, Role
+from ..model.server import Identity, Instance, LockTable, PasswordFacts, Server, Setting
 from ..model.settings import fold_name, is_custom, parse_self_grant
-from ..model.snapshot import (
-    DatabaseRow,
-    Identity,
-    Instance,
-    LockTable,
-    Membership,
-    PasswordFacts,
-    Role,
-    Schema,
-    Server,
-    Setting,
-    Snapshot,
-)
+from ..model.snapshot import Snapshot
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
 _INSTANCE = "ARRAY[concat(extract(epoch FROM pg_postmaster_start_time())), concat(host(inet_server_addr()))]"

@@ -21,7 +21,7 @@ from ..common.privileges import BOOTSTRAP_OID
 from ..common.services import find_service
 from ..db.queries import fetch
 from ..model.parts import CLUSTER
-from ..model.snapshot import Identity
+from ..model.server import Identity
 
 #: The condition for a row of ``pg_database`` whose DROP DATABASE was interrupted (DATCONNLIMIT_INVALID_DB in
 #: pg_database.h). Nobody can ever connect to it again, but ``pg_shdepend`` still lists its contents.

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, AclDecoder, Reader
-from ..model.snapshot import DefaultAcl
+from ..model.objects import DefaultAcl
 
 _DEFAULT_ACLS = """
 SELECT defaclrole::int8, nullif(defaclnamespace, 0)::int8, defaclobjtype::text, {exploded}

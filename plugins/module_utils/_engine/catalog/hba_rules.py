@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from ..common.driver import Connection
 from ..db.queries import fetch, fetch_optional
-from ..model.snapshot import HbaRule, Server
+from ..model.server import HbaRule, Server
 
 _READABLE_BY_ROLE = """
 SELECT has_table_privilege(role, 'pg_hba_file_rules', 'SELECT')

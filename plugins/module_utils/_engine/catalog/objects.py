@@ -18,7 +18,7 @@ from dataclasses import replace
 
 from ..common.grouping import group_by
 from ..db.queries import EXPLODED, AclDecoder, Reader
-from ..model.snapshot import ObjectGroup, ObjectList
+from ..model.objects import ObjectGroup, ObjectList
 
 # aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
 _GROUPS = """

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..db.queries import EXPLODED, AclDecoder, Query, Reader
-from ..model.snapshot import Object, ObjectGroup, ObjectList
+from ..model.objects import Object, ObjectGroup, ObjectList
 
 
 class SchemalessCatalog(NamedTuple):

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..db.queries import Reader
-from ..model.snapshot import Trigger
+from ..model.objects import Trigger
 
 # Triggers that partitions inherit are represented by the trigger on the partitioned table.
 _TRIGGERS = """

@@ -17,7 +17,8 @@ from collections.abc import Collection
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.object_id import ObjectId
-from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
+from ..model.objects import ObjectGroup, ObjectList, Uninspected
+from ..model.snapshot import Snapshot
 from .schemaless import SCHEMALESS_CATALOGS, SchemalessCatalog
 
 # The bootstrap superuser (OID 10) owns all parameters.

@@ -19,8 +19,9 @@ from functools import cached_property, partial
 
 from ..model.changes import Change, Revoke
 from ..model.inheritance import TableName
+from ..model.objects import Object, ObjectGroup
 from ..model.records import Subject
-from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..model.state_changes import SetExpiry
 from ..planner.diff.privileges.bound_entries import NO_PRIVILEGES
 from ..planner.diff.privileges.declarations import Declarations

@@ -14,9 +14,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from ..common.privileges import DEFAULT_COVERS, PUBLIC_OID
+from ..model.objects import ObjectGroup
 from ..model.policy import Policy
 from ..model.records import ROLE, Subject
-from ..model.snapshot import ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..model.state_changes import SetExpiry
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision

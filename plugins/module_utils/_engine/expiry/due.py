@@ -21,7 +21,8 @@ from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
 from ..model.policy import ATTRIBUTE_DEFAULTS, DefaultPrivilegeEntry, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
-from ..model.snapshot import Role, Snapshot
+from ..model.roles import Role
+from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.diff.temporary_access import resolve_temporary_memberships
 from .holdings import Holdings

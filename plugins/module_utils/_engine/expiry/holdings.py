@@ -27,9 +27,10 @@ from ..model.acl import Acl
 from ..model.acl_lookup import select_groups
 from ..model.inheritance import TableName
 from ..model.memberships import Memberships, find_inheriting, index_inheriting
+from ..model.objects import DefaultAcl, Object, ObjectGroup
 from ..model.policy import DefaultPrivilegeEntry
 from ..model.records import ROLE, Expiry, Subject
-from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.privileges.binding import find_grantee
 from ..planner.diff.privileges.objects import get_schema_name

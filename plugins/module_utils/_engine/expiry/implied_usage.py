@@ -16,8 +16,8 @@ from ..common.grouping import select
 from ..common.privileges import PUBLIC_OID
 from ..model.acl_lookup import AclLookup
 from ..model.changes import Change, Revoke
+from ..model.objects import Object, ObjectGroup
 from ..model.records import Subject
-from ..model.snapshot import Object, ObjectGroup
 from ..model.state_changes import SetExpiry
 from ..planner.checks.permissions.authority import Authority
 from ..planner.checks.permissions.privileges import authorize_privileges

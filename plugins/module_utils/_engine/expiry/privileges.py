@@ -21,8 +21,9 @@ from ..model.acl_lookup import AclLookup, list_shared_groups
 from ..model.changes import Change, Revoke, Target
 from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
+from ..model.objects import Object, ObjectGroup
 from ..model.records import ROLE, Subject
-from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..model.state_changes import SetExpiry
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ..common.privileges import KINDS, is_system_schema
-from ..model.snapshot import Object
+from ..model.objects import Object
 from .compared_objects import ComparedObjects
 from .model import EVERYTHING, ROLE, Explanation, HeldPrivilege
 

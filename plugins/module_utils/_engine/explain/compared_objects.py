@@ -19,6 +19,7 @@ from ..common.grouping import select
 from ..common.privileges import SHARED_KINDS, is_system_schema
 from ..model.acl_lookup import list_shared_groups
 from ..model.changes import AlterOwner, CreateSchema, Grant, Plan, Revoke
+from ..model.objects import Object, ObjectGroup
 from ..model.prediction.acls import (
     AclChange,
     AclProjector,
@@ -29,7 +30,7 @@ from ..model.prediction.acls import (
     order_as_statements,
 )
 from ..model.prediction.retirements import RetiringRoles
-from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 
 #: Only superusers have these privileges on system catalogs, regardless of ACLs (pg_class_aclmask in aclchk.c).

@@ -21,7 +21,9 @@ from ..common.privileges import ALL, PUBLIC, PUBLIC_OID
 from ..model.acl import Entry
 from ..model.desired_state import DesiredState
 from ..model.memberships import MembershipChain
-from ..model.snapshot import PUBLIC_REF, Object, Snapshot
+from ..model.objects import Object
+from ..model.roles import PUBLIC_REF
+from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declaration

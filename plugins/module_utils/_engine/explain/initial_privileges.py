@@ -12,7 +12,9 @@ from collections.abc import Iterable, Set
 
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..model.initial_privileges import InitialPrivilege
-from ..model.snapshot import PUBLIC_REF, Object, Snapshot
+from ..model.objects import Object
+from ..model.roles import PUBLIC_REF
+from ..model.snapshot import Snapshot
 from .model import OWNER, Explanation, HeldPrivilege
 
 _BUILT_IN_NAMES = {"language": ("plpgsql", "sql", "c", "internal"), "tablespace": ("pg_default", "pg_global")}

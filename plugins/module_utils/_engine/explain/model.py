@@ -11,7 +11,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import NamedTuple
 
-from ..model.snapshot import Object
+from ..model.objects import Object
 
 #: The sources of a privilege.
 DIRECT = "direct"

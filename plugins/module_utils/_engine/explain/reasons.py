@@ -17,8 +17,9 @@ from ..model.acl import Acl, Entry
 from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke, SkippedEntry
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
+from ..model.objects import Object, ObjectGroup, ObjectList
 from ..model.prediction.defaults import Layer
-from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
+from ..model.snapshot import Snapshot
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import DesiredPrivileges, Lookups
 from ..planner.diff.privileges.declarations import Declaration, Declarations

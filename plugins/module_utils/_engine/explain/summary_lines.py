@@ -17,7 +17,7 @@ from ..common.escaping import escape_invisible
 from ..common.findings import join_names
 from ..common.grouping import group_by
 from ..common.privileges import KINDS, is_system_schema
-from ..model.snapshot import PUBLIC_REF
+from ..model.roles import PUBLIC_REF
 from .model import ABSENT, BY_PUBLIC, DIRECT, EVERYTHING, GROUP, OWNER, OWNS, SUPERUSER, UNDECLARED
 
 _MAX_ROWS = 100

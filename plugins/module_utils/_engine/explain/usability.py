@@ -18,7 +18,7 @@ from ..access.obstacles import Obstacle, measure_impact
 from ..access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
-from ..model.snapshot import Object
+from ..model.objects import Object
 from .compared_objects import ComparedObjects
 from .model import EVERYTHING, ROLE, Explanation, HeldPrivilege, Unusable
 

@@ -23,7 +23,8 @@ from ..common.names import describe_object
 from ..common.privileges import COVERS
 from ..model.acl import Acl
 from ..model.inheritance import TIMESCALEDB_SCHEMA, Parent, TableName
-from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
+from ..model.objects import Object, ObjectGroup, ObjectList
+from ..model.snapshot import Snapshot
 from .initial_acls import Privileges, get_privileges
 from .model import Omission
 

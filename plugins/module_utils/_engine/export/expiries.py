@@ -12,7 +12,7 @@ from datetime import datetime
 
 from ..common.privileges import PUBLIC
 from ..model.records import ROLE, Records, Subject
-from ..model.snapshot import PUBLIC_REF
+from ..model.roles import PUBLIC_REF
 from ..output.grant_entries import MANIFEST_TYPES
 from .roles import format_iso_timestamp
 

@@ -15,7 +15,7 @@ from ..common.names import describe_object
 from ..common.privileges import STORE_SCHEMA, is_system_schema
 from ..model.acl import default_acl
 from ..model.acl_lookup import list_shared_groups
-from ..model.snapshot import ObjectGroup
+from ..model.objects import ObjectGroup
 from .defaults import SchemaDefaults
 from .initial_acls import get_non_owner_privileges
 from .model import ExportPatterns, Omission

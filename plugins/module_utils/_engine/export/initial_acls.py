@@ -13,7 +13,8 @@ from collections.abc import Iterator, Mapping
 
 from ..common.privileges import KINDS
 from ..model.acl import Acl, default_acl
-from ..model.snapshot import Object, ObjectGroup, Snapshot
+from ..model.objects import Object, ObjectGroup
+from ..model.snapshot import Snapshot
 from .queries import InitialKey
 
 #: One role's privileges, each with whether it includes the grant option.

@@ -19,7 +19,8 @@ from ..common.privileges import is_built_in_membership, is_predefined
 from ..common.services import CUSTOMER_GROUPS
 from ..model.memberships import Memberships, is_creator_row, may_have_created
 from ..model.records import MEMBERSHIP, Subject, TemporaryAccess
-from ..model.snapshot import Membership, Role, Snapshot
+from ..model.roles import Membership, Role
+from ..model.snapshot import Snapshot
 from .expiries import RecordedExpiries
 from .model import Omission
 from .role_filter import RoleFilter

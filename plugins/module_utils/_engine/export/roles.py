@@ -21,6 +21,7 @@ from ..common.timestamps import INFINITY, Timestamp
 from ..manifest.spec_shared import UNCHANGED
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
+from ..model.roles import Role
 from ..model.settings import (
     fold_name,
     format_value,
@@ -30,7 +31,7 @@ from ..model.settings import (
     parse_parameter_name,
     parse_stored_value,
 )
-from ..model.snapshot import Role, Snapshot
+from ..model.snapshot import Snapshot
 from ..planner.diff.roles.settings import can_be_set
 from .model import Omission
 from .queries import ExportCatalog

@@ -12,7 +12,8 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 
 from .acl import Acl
-from .snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
+from .objects import DatabaseRow, ObjectGroup, ObjectList, Schema
+from .snapshot import Snapshot
 
 
 def list_shared_groups(snapshot: Snapshot) -> list[ObjectGroup]:

@@ -37,7 +37,7 @@ from .change_kinds.roles import (
 )
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
 from .effects import Effect
-from .snapshot import RoleRef
+from .roles import RoleRef
 from .state_changes import StateChange
 
 __all__ = [

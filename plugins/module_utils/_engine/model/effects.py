@@ -14,7 +14,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple, Union
 
-from .snapshot import Object, RoleRef
+from .objects import Object
+from .roles import RoleRef
 
 
 class RoleEffect(NamedTuple):

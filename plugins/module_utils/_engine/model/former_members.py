@@ -20,7 +20,8 @@ from .changes import Change, DropRole, RemoveMember
 from .memberships import Memberships
 from .prediction.memberships import apply_membership_changes
 from .prediction.roles import apply_role_changes
-from .snapshot import RoleRef, Snapshot
+from .roles import RoleRef
+from .snapshot import Snapshot
 
 
 class FormerMember(NamedTuple):

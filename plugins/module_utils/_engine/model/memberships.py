@@ -19,8 +19,9 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID, is_predefined
+from .roles import Membership, Role
 from .settings import parse_self_grant
-from .snapshot import Membership, Role, Snapshot
+from .snapshot import Snapshot
 
 #: The predefined role whose only member is the owner of the connected database.
 DATABASE_OWNER = "pg_database_owner"

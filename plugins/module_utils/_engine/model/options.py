@@ -15,7 +15,7 @@ from typing import Any
 
 from .changes import Change, CreateDatabase, Plan
 from .parts import Part
-from .snapshot import Identity
+from .server import Identity
 from .state_changes import StateChange
 
 DEFAULT_STATE_DB = "postgres"

@@ -14,7 +14,7 @@ from typing import Any
 from ..common.driver import sql
 from ..common.escaping import escape_commands, escape_invisible, escape_name, escape_names, needs_escapes
 from ..common.privileges import PUBLIC_OID
-from .snapshot import RoleRef
+from .roles import RoleRef
 
 
 def quote(part: Any) -> Any:

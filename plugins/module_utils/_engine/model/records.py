@@ -20,7 +20,7 @@ from ..common.findings import Finding
 from .inheritance import TableName
 from .object_id import ObjectId
 from .policy import TemporaryAccessPolicy
-from .snapshot import RoleRef
+from .roles import RoleRef
 
 #: The values of ``Subject.kind`` that belong to the cluster. Every other value is an object type.
 ROLE = "role"

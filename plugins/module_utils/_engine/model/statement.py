@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from .changes import Change
 from .quoting import to_text
-from .snapshot import RoleRef
+from .roles import RoleRef
 
 #: The changes in one database, by class.
 ByKind = Mapping[type[Change], list[Any]]

@@ -19,7 +19,8 @@ from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.parts import CLUSTER
 from ..model.records import Records
-from ..model.snapshot import Server, Snapshot
+from ..model.server import Server
+from ..model.snapshot import Snapshot
 from ..model.statement import Statement
 from ..planner.sql.locks import Locks
 

@@ -20,7 +20,8 @@ from ..common.address import Address, is_socket
 from ..common.driver import sql
 from ..model.changes import Change, Grant, Revoke
 from ..model.quoting import compose, to_text
-from ..model.snapshot import Instance, RoleRef
+from ..model.roles import RoleRef
+from ..model.server import Instance
 from ..planner.checks.permissions.authority import Authority
 
 _STARTED = "pg_catalog.concat(EXTRACT(epoch FROM pg_catalog.pg_postmaster_start_time()))"

@@ -18,7 +18,7 @@ from ..common.findings import join_names
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
 from ..model.changes import AlterOwner, Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
-from ..model.snapshot import Object
+from ..model.objects import Object
 from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
 from ..planner.sql.order import format_sql

@@ -20,9 +20,9 @@ from ..common.findings import Finding, join_names, sort_findings
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
 from ..model.object_id import ObjectId
+from ..model.objects import ObjectGroup
 from ..model.policy import Policy
 from ..model.prediction.owners import index_new_owners
-from ..model.snapshot import ObjectGroup
 from .decision import Differences
 
 

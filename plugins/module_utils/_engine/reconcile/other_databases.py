@@ -33,7 +33,8 @@ from ..db.send import concurrent_update, run_plan
 from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned, TransientMembership
 from ..model.dependencies import group_by_role
 from ..model.policy import Policy
-from ..model.snapshot import RoleRef, Snapshot
+from ..model.roles import RoleRef
+from ..model.snapshot import Snapshot
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import find_retired_roles
 from .apply.sessions import run_watched

@@ -26,12 +26,13 @@ from ..db.queries import read
 from ..model.changes import AddMember, Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships
+from ..model.objects import DatabaseRow
 from ..model.options import Planning
 from ..model.parts import Part
 from ..model.policy import DesiredMembership, Policy
 from ..model.prediction.predict import predict
 from ..model.records import Records, TemporaryAccess
-from ..model.snapshot import DatabaseRow, Snapshot
+from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess
 from ..model.temporary_access import AccessRequest, HeldPrivilege
 from ..planner.advice.runners import grant_setup_groups

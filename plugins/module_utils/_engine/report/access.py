@@ -21,7 +21,8 @@ from ..explain.model import GAINED, LOST, UNCHANGED, ComparedRole, Explanation
 from ..explain.overview import AccessOverview
 from ..model.changes import Grant, Revoke, SkippedEntry
 from ..model.policy import Policy
-from ..model.snapshot import Role, RoleRef, Snapshot
+from ..model.roles import Role, RoleRef
+from ..model.snapshot import Snapshot
 from ..output.counts import count_suppressed
 from ..output.outcome import Outcome
 from ..output.reasons import list_reasons

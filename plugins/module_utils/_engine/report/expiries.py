@@ -15,9 +15,10 @@ from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC
 from ..explain.model import Explanation
 from ..explain.overview import AccessOverview
+from ..model.objects import Object
 from ..model.policy import Policy
 from ..model.records import MEMBERSHIP, ROLE, Subject, find_earliest_expiries
-from ..model.snapshot import PUBLIC_REF, Object
+from ..model.roles import PUBLIC_REF
 from ..model.state_changes import SetExpiry
 from ..output.outcome import Outcome
 

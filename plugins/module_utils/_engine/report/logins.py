@@ -11,7 +11,7 @@ from __future__ import annotations
 from ..access.effective import EffectiveAccess
 from ..access.role_sets import RoleSet
 from ..common.timestamps import INFINITY, Timestamp, format_timestamp
-from ..model.snapshot import Role
+from ..model.roles import Role
 
 
 def find_connecting_logins(access: EffectiveAccess) -> RoleSet:

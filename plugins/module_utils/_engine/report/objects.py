@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar
 
 from ..explain.compared_objects import ComparedObjects
 from ..model.code_use import CodeUse
-from ..model.snapshot import Object
+from ..model.objects import Object
 
 Value = TypeVar("Value", bound=Hashable)
 

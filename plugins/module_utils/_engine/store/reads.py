@@ -37,7 +37,8 @@ from ..model.records import (
     Subject,
     TemporaryAccess,
 )
-from ..model.snapshot import Identity, RoleRef
+from ..model.roles import RoleRef
+from ..model.server import Identity
 from .schema import IS_ORIGINAL_ROW
 
 _Rows = Sequence[Sequence[Any]]

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ..common.privileges import STORE_SCHEMA
 from ..model.quoting import compose, to_text
-from ..model.snapshot import RoleRef
+from ..model.roles import RoleRef
 
 #: The value in ``schema_version``. A store with any other version is refused.
 VERSION = 1

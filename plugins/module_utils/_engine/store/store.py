@@ -31,7 +31,9 @@ from ..db.sealed import begin_sealing
 from ..db.send import concurrent_update, send
 from ..db.transaction import Transaction, rolled_back_on_exit
 from ..model.records import Records, StoreStatus
-from ..model.snapshot import Identity, RoleRef, Snapshot
+from ..model.roles import RoleRef
+from ..model.server import Identity
+from ..model.snapshot import Snapshot
 from ..model.state_changes import CreateStore
 from . import reads, schema, writes
 from .search import OtherStores

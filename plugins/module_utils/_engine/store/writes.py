@@ -27,7 +27,7 @@ from ..common.timestamps import format_timestamp
 from ..db.sealed import seal_digest
 from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, mark_privilege
-from ..model.snapshot import Identity
+from ..model.server import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
     AdoptPassword,

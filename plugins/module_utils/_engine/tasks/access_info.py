@@ -25,7 +25,7 @@ from ..explain.items import build_items
 from ..explain.model import EVERYTHING, ROLE, Explanation
 from ..explain.summary_lines import format_explanations
 from ..model.parts import CLUSTER
-from ..model.snapshot import Identity
+from ..model.server import Identity
 from ..output.cluster_summary import list_cluster_rows
 from ..output.return_values import list_temporary_memberships
 from ..output.rows import Row

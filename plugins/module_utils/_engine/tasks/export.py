@@ -32,7 +32,8 @@ from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.options import DEFAULT_STATE_DB
 from ..model.records import StoreStatus
-from ..model.snapshot import Identity, Snapshot
+from ..model.server import Identity
+from ..model.snapshot import Snapshot
 from ..output.server import describe_server, list_names
 from ..store.store import Store
 from .read_only_visit import visit_read_only

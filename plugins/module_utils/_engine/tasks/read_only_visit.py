@@ -17,7 +17,7 @@ from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
-from ..model.snapshot import Identity
+from ..model.server import Identity
 from ..store.store import Store
 
 

@@ -19,7 +19,7 @@ from ..db.database import Database
 from ..db.journal import Journal
 from ..model.changes import select_sent_passwords
 from ..model.options import Mode, Options
-from ..model.snapshot import Identity
+from ..model.server import Identity
 from ..output.outcome import Outcome
 from ..reconcile.expire import without_approval
 from ..reconcile.retries import reconcile_with_retries

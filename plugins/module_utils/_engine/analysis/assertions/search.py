@@ -21,8 +21,8 @@ from ...access.object_lookup import LocatedObject
 from ...access.role_sets import AFTER_SELF_GRANT, RoleSet
 from ...common.privileges import ASSERTED_PRIVILEGES, DEFAULT_COVERS, ROW_WRITES, is_system_schema
 from ...model.object_links import DATA_READERS, FILE_WRITERS, ObjectLinks
+from ...model.objects import DefaultAcl
 from ...model.policy import Assertion, ObjectSelector
-from ...model.snapshot import DefaultAcl
 from .delegations import Delegations
 from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath

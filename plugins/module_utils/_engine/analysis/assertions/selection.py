@@ -18,8 +18,8 @@ from ...common.grouping import group_by
 from ...common.near_misses import OTHER_OBJECT, ExistingNames
 from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import ASSERTED_PRIVILEGES, COVERS, KINDS, is_system_schema
+from ...model.objects import Object
 from ...model.policy import Assertion, ObjectSelector
-from ...model.snapshot import Object
 
 
 def find_covered_kinds(verb: str, selectors: Iterable[ObjectSelector]) -> set[str]:

@@ -20,8 +20,8 @@ from ...access.view_access import UPDATABLE_BITS
 from ...common.findings import Finding, join_names, sort_findings
 from ...common.grouping import group_by
 from ...common.patterns import is_pattern
+from ...model.objects import Object, ObjectGroup, ObjectList
 from ...model.row_sources import RowSources, ViewColumns
-from ...model.snapshot import Object, ObjectGroup, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.binding import find_grantee
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, Grantees

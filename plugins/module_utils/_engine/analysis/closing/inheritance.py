@@ -19,7 +19,8 @@ from ...common.grouping import group_by
 from ...model.desired_state import DesiredState
 from ...model.memberships import Memberships
 from ...model.policy import DesiredMembership, DesiredRole
-from ...model.snapshot import Membership, Snapshot
+from ...model.roles import Membership
+from ...model.snapshot import Snapshot
 from ...planner.diff.filters import is_specifically_ignored
 from .openings import Sides, Status, describe_opening
 

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from ...access.grants import GroupKey
 from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
 from ...common.privileges import ALL
-from ...model.snapshot import Object, ObjectList
+from ...model.objects import Object, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges
 from ...planner.diff.privileges.declarations import ComparedSubset, Declaration

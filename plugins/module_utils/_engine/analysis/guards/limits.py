@@ -25,7 +25,8 @@ from ...model.changes import (
 )
 from ...model.desired_state import DesiredState
 from ...model.policy import Policy
-from ...model.snapshot import Membership, Snapshot
+from ...model.roles import Membership
+from ...model.snapshot import Snapshot
 
 #: The number of members that a group can lose in one run if the task does not set ``max_member_removals``.
 _DEFAULT_MAX_MEMBER_REMOVALS = 10

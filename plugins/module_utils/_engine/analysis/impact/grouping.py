@@ -14,7 +14,8 @@ from functools import cache
 from typing import NamedTuple
 
 from ...common.privileges import KINDS, PUBLIC, is_system_schema, sort_privileges
-from ...model.snapshot import ObjectList, Snapshot
+from ...model.objects import ObjectList
+from ...model.snapshot import Snapshot
 from .lines import ATTRIBUTE, MEMBERSHIP, Form, PrivilegeLine, SchemaObjects
 
 #: "All except" is written only if it replaces at least this many names for each exception.

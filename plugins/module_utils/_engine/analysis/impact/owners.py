@@ -18,7 +18,8 @@ from ...common.owned_kinds import OWNED_KINDS
 from ...model.effects import (
     TransferEffect,
 )
-from ...model.snapshot import Object, Snapshot
+from ...model.objects import Object
+from ...model.snapshot import Snapshot
 from .grouping import Inventory
 from .lines import Action, EventLine, SchemaObjects, Tenses
 from .wording import name_existing_objects

@@ -16,7 +16,8 @@ from ...common.display_names import join_roles
 from ...common.findings import Finding
 from ...common.privileges import PUBLIC_OID, SHARED_KINDS, is_predefined
 from ...model.memberships import find_inheriting, index_inheriting
-from ...model.snapshot import DatabaseRow, Snapshot
+from ...model.objects import DatabaseRow
+from ...model.snapshot import Snapshot
 from ...model.temporary_access import GroupHoldings
 
 

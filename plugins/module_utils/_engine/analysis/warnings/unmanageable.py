@@ -25,7 +25,8 @@ from ...model.desired_state import DesiredState
 from ...model.memberships import is_creator_row
 from ...model.options import PolicyOptions
 from ...model.records import TemporaryAccess
-from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
+from ...model.roles import MEMBERSHIP_OPTIONS, Membership
+from ...model.snapshot import Snapshot
 from ...planner.advice.delegation import Delegation
 from ...planner.advice.runners import RunnerFinder, name_superuser
 from ...planner.checks.permissions.authority import Authority

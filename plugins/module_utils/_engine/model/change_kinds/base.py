@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from ..effects import (
     Effect,
 )
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 
 #: The maximum number of objects or roles that one statement names.
 BATCH = 500

@@ -14,7 +14,7 @@ from typing import Any
 
 from ..effects import DatabaseEffect, Effect
 from ..quoting import compose, to_text
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 from .base import Change
 
 #: The database that CREATE DATABASE copies by default.

@@ -15,7 +15,7 @@ from ..effects import (
     Effect,
     MembershipEffect,
 )
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 from .base import Change, ChangeSubject, Reason
 
 _DEFAULT_OPTIONS = {"admin": False, "inherit": True, "set": True}

@@ -16,7 +16,8 @@ from ..effects import (
     TransferEffect,
 )
 from ..object_id import ObjectId
-from ..snapshot import Object, RoleRef
+from ..objects import Object
+from ..roles import RoleRef
 from .base import Change, ChangeSubject
 from .privileges import Target
 from .retirements import OwnerRelation

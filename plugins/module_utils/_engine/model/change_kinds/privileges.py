@@ -21,7 +21,8 @@ from ..effects import (
     PrivilegeEffect,
 )
 from ..object_id import ObjectId
-from ..snapshot import Object, RoleRef
+from ..objects import Object
+from ..roles import RoleRef
 from .base import Change, ChangeSubject, Reason
 
 

@@ -26,7 +26,7 @@ from ..effects import (
     RoleEffect,
 )
 from ..quoting import compose, make_comment
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 from .base import BATCH, Change, Composed
 from .roles import RoleChange
 

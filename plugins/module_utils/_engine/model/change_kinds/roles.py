@@ -24,8 +24,8 @@ from ..effects import (
     RoleEffect,
 )
 from ..quoting import compose, make_comment, quote, quote_setting
+from ..roles import RoleRef
 from ..settings import format_value, parse_stored_value
-from ..snapshot import RoleRef
 from .base import Change, ChangeSubject, Composed
 
 #: The value of a role attribute.

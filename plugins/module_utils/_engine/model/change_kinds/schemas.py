@@ -17,7 +17,7 @@ from ..effects import (
     SchemaEffect,
 )
 from ..quoting import compose
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 from .base import Change, ChangeSubject
 
 

@@ -32,7 +32,8 @@ from ..changes import (
 )
 from ..memberships import Memberships
 from ..object_id import ObjectId
-from ..snapshot import Object, ObjectGroup, Snapshot
+from ..objects import Object, ObjectGroup
+from ..snapshot import Snapshot
 from .memberships import apply_membership_changes, sort_into_phases
 from .retirements import RetiringRoles
 

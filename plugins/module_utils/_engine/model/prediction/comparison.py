@@ -15,9 +15,10 @@ from ...common.privileges import KINDS
 from ..acl import Acl
 from ..acl_lookup import list_shared_groups
 from ..inheritance import TableName
+from ..objects import Object, ObjectGroup
 from ..policy import ATTRIBUTE_DEFAULTS
 from ..settings import fold_name, parse_stored_value
-from ..snapshot import Object, ObjectGroup, Snapshot
+from ..snapshot import Snapshot
 from .defaults import find_layer_acl, read_layers
 
 

@@ -15,7 +15,8 @@ from ..acl import Acl, default_acl
 from ..changes import CreateDatabase
 from ..code_use import CodeUse
 from ..inheritance import Inheritance
-from ..snapshot import DatabaseRow, Snapshot
+from ..objects import DatabaseRow
+from ..snapshot import Snapshot
 
 
 def copy_template(template: Snapshot, creation: CreateDatabase) -> Snapshot:

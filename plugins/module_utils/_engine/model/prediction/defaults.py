@@ -14,7 +14,8 @@ from typing import Optional
 from ...common.grouping import select
 from ..acl import Acl, MutableEntries, default_acl, drop_roles
 from ..changes import Change, DefaultChange, GrantDefault, RevokeDefault
-from ..snapshot import DefaultAcl, Snapshot
+from ..objects import DefaultAcl
+from ..snapshot import Snapshot
 from .acls import apply_change
 from .retirements import RetiringRoles
 

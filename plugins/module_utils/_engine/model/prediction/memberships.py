@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 from ...common.privileges import BOOTSTRAP_OID
 from ..changes import AddMember, Change, DropRole, RemoveMember
 from ..desired_state import MembershipKey
-from ..snapshot import Membership, Snapshot
+from ..roles import Membership
+from ..snapshot import Snapshot
 
 
 class MembershipPhases(NamedTuple):

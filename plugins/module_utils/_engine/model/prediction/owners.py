@@ -17,7 +17,8 @@ from ..changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema
 from ..dependencies import OWNER, AclGroup, Dependency, RoleDependencies
 from ..inheritance import TIMESCALEDB_SCHEMA
 from ..object_id import ObjectId
-from ..snapshot import ObjectGroup, ObjectList, Schema, Snapshot, Trigger
+from ..objects import ObjectGroup, ObjectList, Schema, Trigger
+from ..snapshot import Snapshot
 
 #: The OID of the new owner of each transferred object.
 NewOwners = Mapping[ObjectId, int]

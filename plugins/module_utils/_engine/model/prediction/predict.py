@@ -18,7 +18,8 @@ from ...common.privileges import SHARED_KINDS
 from ..acl import Acl
 from ..acl_lookup import list_shared_groups
 from ..changes import Change, Grant, GrantDefault, Revoke, RevokeDefault
-from ..snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
+from ..objects import DatabaseRow, ObjectGroup, ObjectList, Schema
+from ..snapshot import Snapshot
 from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 from .defaults import predict_default_acls
 from .memberships import apply_membership_changes

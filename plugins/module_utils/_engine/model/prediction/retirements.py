@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 
 from ...common.grouping import select
 from ..changes import Change, DropOwned, DropRole, ReassignOwned, Revoke
-from ..snapshot import RoleRef
+from ..roles import RoleRef
 
 
 @dataclass(frozen=True)

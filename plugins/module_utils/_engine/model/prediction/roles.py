@@ -16,8 +16,9 @@ from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID
 from ..changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetSecurityLabel
 from ..policy import ATTRIBUTE_DEFAULTS
+from ..roles import Membership, Role
 from ..settings import fold_name, format_value
-from ..snapshot import Membership, Role, Snapshot
+from ..snapshot import Snapshot
 
 
 def apply_role_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:

@@ -24,7 +24,8 @@ from ...common.remedies import (
     Stage,
     Step,
 )
-from ...model.snapshot import DatabaseRow, Schema, Snapshot
+from ...model.objects import DatabaseRow, Schema
+from ...model.snapshot import Snapshot
 from ..checks.permissions.authority import Authority
 
 

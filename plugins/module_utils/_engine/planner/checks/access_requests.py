@@ -34,7 +34,8 @@ from ...model.effects import (
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.records import StoreStatus
-from ...model.snapshot import Role, Snapshot
+from ...model.roles import Role
+from ...model.snapshot import Snapshot
 from ...model.temporary_access import AccessRequest, GroupHoldings, HeldPrivilege, classify_object
 from ..diff.roles.memberships import is_eligible
 

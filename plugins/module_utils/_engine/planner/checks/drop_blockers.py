@@ -35,7 +35,8 @@ from ...model.dependencies import (
     group_by_role,
 )
 from ...model.prediction.retirements import RetiringRoles
-from ...model.snapshot import Membership, RoleRef, Snapshot
+from ...model.roles import Membership, RoleRef
+from ...model.snapshot import Snapshot
 from ...model.terminations import plan_terminations
 from .permissions.hints import compose
 from .remaining_acls import RemainingEntry, list_remaining_entries

@@ -19,8 +19,9 @@ from ...common.patterns import is_pattern, matches
 from ...common.privileges import KINDS, is_predefined, is_system_schema
 from ...common.signatures import split_signature
 from ...model.desired_state import DesiredState
+from ...model.objects import ObjectGroup
 from ...model.policy import GrantEntry, Policy
-from ...model.snapshot import ObjectGroup, Snapshot
+from ...model.snapshot import Snapshot
 
 _OTHER_ROLE = "If a different role is meant, declare the existing one too, or add its exact name to ignore_roles."
 _OTHER_SCHEMA = "If a different schema is meant, list the existing one in schemas or ignore_schemas."

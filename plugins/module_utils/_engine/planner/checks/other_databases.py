@@ -35,7 +35,8 @@ from ...model.dependencies import RoleDependencies, find_destroyed_objects, grou
 from ...model.object_id import ObjectId
 from ...model.policy import Policy
 from ...model.prediction.retirements import RetiringRoles
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 from .drop_blockers import find_drop_blockers
 from .permissions.authority import Authority
 from .permissions.retirements import check_retirement_permissions

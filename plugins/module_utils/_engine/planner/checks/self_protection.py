@@ -24,7 +24,8 @@ from ...common.privileges import BOOTSTRAP_OID
 from ...common.timestamps import is_past
 from ...model.changes import AlterRole, Change, DropRole, RoleChange, SetConfig, SetSecurityLabel, SkippedChange
 from ...model.memberships import Memberships
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 
 CODE = "self_protection"
 

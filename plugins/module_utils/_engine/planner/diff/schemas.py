@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema
 from ...model.policy import Policy
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 
 
 def find_schema_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:

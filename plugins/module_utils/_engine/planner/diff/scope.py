@@ -22,8 +22,9 @@ from ...common.privileges import (
 )
 from ...common.services import ADMIN_GROUPS, CUSTOMER_GROUPS
 from ...model.desired_state import DesiredState
+from ...model.objects import Schema
 from ...model.policy import DesiredRole, Policy
-from ...model.snapshot import Schema, Snapshot
+from ...model.snapshot import Snapshot
 
 #: The source location of whatever only the ``complete`` key makes managed.
 COMPLETE = ("complete",)

@@ -16,7 +16,7 @@ from ...common.grouping import group_by
 from ...common.privileges import KINDS, sort_privileges
 from ...model.changes import DefaultChange, GrantDefault
 from ...model.quoting import compose
-from ...model.snapshot import RoleRef
+from ...model.roles import RoleRef
 from ...model.statement import Section, Statement, sort_roles
 
 

@@ -14,7 +14,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ...model.changes import AlterOwner, Change, Grant, PrivilegeChange, ReassignOwned, Revoke, SetPassword
 from ...model.options import PolicyOptions
-from ...model.snapshot import RoleRef, Server
+from ...model.roles import RoleRef
+from ...model.server import Server
 from ...model.state_changes import StateChange
 from ...model.statement import Statement
 

@@ -31,7 +31,8 @@ from ...common.privileges import PUBLIC_OID
 from ...model.changes import AlterOwner, Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
 from ...model.object_id import ObjectId
-from ...model.snapshot import LockTable, Snapshot
+from ...model.server import LockTable
+from ...model.snapshot import Snapshot
 from ...model.statement import Statement
 from .privileges import LOCKS_NAMED_OBJECTS
 

@@ -16,7 +16,7 @@ from ...common.grouping import group_by
 from ...common.privileges import BOOTSTRAP_OID
 from ...model.changes import AddMember, RemoveMember
 from ...model.quoting import compose
-from ...model.snapshot import MEMBERSHIP_OPTIONS, RoleRef
+from ...model.roles import MEMBERSHIP_OPTIONS, RoleRef
 from ...model.statement import Statement
 
 

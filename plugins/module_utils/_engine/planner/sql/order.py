@@ -20,8 +20,8 @@ from ...model import changes as model
 from ...model.changes import Change
 from ...model.prediction.memberships import sort_into_phases
 from ...model.quoting import compose, make_database_comment, to_text
+from ...model.roles import RoleRef
 from ...model.session_settings import compose_set_role
-from ...model.snapshot import RoleRef
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .defaults import compose_defaults
 from .memberships import compose_membership_grants, compose_membership_revokes

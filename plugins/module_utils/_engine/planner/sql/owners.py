@@ -14,8 +14,8 @@ from ...common.driver import sql
 from ...common.escaping import escape_names
 from ...common.owned_kinds import OWNED_KINDS
 from ...model.changes import AlterOwner, Target
+from ...model.objects import Object
 from ...model.quoting import quote, to_text
-from ...model.snapshot import Object
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .privileges import Inventory, quote_object
 

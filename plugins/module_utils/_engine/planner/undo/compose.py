@@ -35,7 +35,8 @@ from ...model.changes import (
 from ...model.effects import PropertyEffect
 from ...model.prediction.retirements import RetiringRoles
 from ...model.quoting import compose
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 from ...model.state_changes import SetStateReader
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority

@@ -17,7 +17,8 @@ from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import MembershipKey
 from ...model.memberships import Memberships, find_admins
 from ...model.prediction.memberships import apply_membership_changes, find_default_grantor
-from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
+from ...model.roles import MEMBERSHIP_OPTIONS, Membership
+from ...model.snapshot import Snapshot
 from ..diff.roles.membership_cycles import prevent_cycles
 from ..diff.roles.membership_grantors import order_removals
 from ..diff.roles.memberships import make_removal

@@ -25,6 +25,7 @@ from ...common.findings import Finding
 from ...model import acl
 from ...model.acl import Acl, Entries, Entry, GrantOption, MutableEntries
 from ...model.changes import Change, Grant, Plan, Revoke, Target
+from ...model.objects import sort_objects
 from ...model.prediction.acls import (
     AclProjector,
     EquivalentObjects,
@@ -33,7 +34,8 @@ from ...model.prediction.acls import (
     order_as_statements,
 )
 from ...model.prediction.retirements import RetiringRoles
-from ...model.snapshot import RoleRef, Snapshot, sort_objects
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.privileges import authorize_privileges, describe_target
 from ..diff.privileges.acl_changes import make_grants, make_revokes

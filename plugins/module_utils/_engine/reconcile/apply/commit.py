@@ -25,7 +25,8 @@ from ...model.changes import CreateSchema, Plan
 from ...model.options import Options
 from ...model.policy import Policy
 from ...model.records import Records
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.roles import RoleRef
+from ...model.snapshot import Snapshot
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry, SetFingerprint
 from ...model.terminations import plan_terminations
 from ...output.outcome import Outcome

@@ -20,7 +20,8 @@ from ...db.send import MAX_STATEMENT_LENGTH, is_presumed_conflict
 from ...model.changes import AddMember, RemoveMember
 from ...model.memberships import Memberships
 from ...model.prediction.comparison import Discrepancy
-from ...model.snapshot import Membership, Snapshot
+from ...model.roles import Membership
+from ...model.snapshot import Snapshot
 from ...model.statement import Statement
 from ...planner.diff.roles.memberships import collect_options
 

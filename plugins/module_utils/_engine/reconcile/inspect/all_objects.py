@@ -27,7 +27,8 @@ from ...model.acl_lookup import merge_schemaless
 from ...model.changes import AddMember, AlterRole, Change, Grant, RemoveMember
 from ...model.code_use import CodeUse
 from ...model.memberships import Memberships
-from ...model.snapshot import ObjectGroup, Snapshot
+from ...model.objects import ObjectGroup
+from ...model.snapshot import Snapshot
 from ...planner.diff.scope import Scope
 
 

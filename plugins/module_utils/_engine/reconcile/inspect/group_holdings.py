@@ -35,7 +35,8 @@ from ...model.changes import (
     Revoke,
 )
 from ...model.object_id import ObjectId
-from ...model.snapshot import ObjectGroup, Snapshot
+from ...model.objects import ObjectGroup
+from ...model.snapshot import Snapshot
 from ...model.temporary_access import GroupHoldings, HeldPrivilege, classify_object
 
 

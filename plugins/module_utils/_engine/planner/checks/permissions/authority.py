@@ -18,7 +18,8 @@ from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, Grant, RemoveMember, TransientUsage
 from ....model.memberships import Memberships
 from ....model.prediction.predict import predict
-from ....model.snapshot import Membership, RoleRef, Snapshot
+from ....model.roles import Membership, RoleRef
+from ....model.snapshot import Snapshot
 
 
 class Authority(Memberships):

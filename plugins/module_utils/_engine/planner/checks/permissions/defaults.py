@@ -18,7 +18,8 @@ from typing import NamedTuple
 
 from ....common.findings import Finding
 from ....model.changes import Change, GrantDefault, RevokeDefault, SkippedChange
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from ...diff.scope import owns_for_provider
 from . import hints
 from .authority import Authority

@@ -33,7 +33,8 @@ from ....model.acl import Entries, Entry, GrantOption, MutableEntries
 from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Grant, Revoke, Target
 from ....model.prediction.acls import apply_change, list_entries
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from ...diff.privileges.acl_changes import make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import ObjectSet

@@ -22,7 +22,8 @@ from ....common.remedies import (
 from ....model import quoting
 from ....model.changes import Change
 from ....model.memberships import DATABASE_OWNER
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from .authority import Authority
 
 #: The remedy if no grant to the admin login would help.

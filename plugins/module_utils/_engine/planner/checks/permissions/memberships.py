@@ -24,7 +24,8 @@ from ....common.remedies import (
 )
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.prediction.memberships import find_default_grantor, sort_into_phases
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 from .hints import DeniedChange

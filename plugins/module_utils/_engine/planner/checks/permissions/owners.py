@@ -20,7 +20,8 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import AlterOwner, Change
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 from .privileges import describe_target, list_type_schemas

@@ -28,7 +28,9 @@ from ....model.acl import GrantOption, find_grant_options
 from ....model.acl_lookup import AclLookup, select_groups
 from ....model.changes import Change, Grant, Revoke, Target
 from ....model.object_id import ObjectId
-from ....model.snapshot import Object, RoleRef, Snapshot
+from ....model.objects import Object
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from ....model.statement import Statement
 from . import hints
 from .authority import Authority

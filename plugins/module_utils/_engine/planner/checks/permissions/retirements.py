@@ -42,8 +42,10 @@ from ....model.changes import (
     TransientMembership,
 )
 from ....model.dependencies import OWNER, Wrapper, group_by_role
+from ....model.objects import DatabaseRow, Schema
 from ....model.prediction.retirements import RetiringRoles
-from ....model.snapshot import DatabaseRow, RoleRef, Schema, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from ..drop_blockers import index_labels, is_never_dropped
 from ..remaining_acls import list_remaining_entries
 from . import hints

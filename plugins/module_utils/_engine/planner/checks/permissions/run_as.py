@@ -17,7 +17,8 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 

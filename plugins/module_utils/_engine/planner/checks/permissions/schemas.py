@@ -20,7 +20,8 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import AlterSchemaOwner, Change, CreateSchema
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
 from .run_as import Denial, assign_roles, describe_denials

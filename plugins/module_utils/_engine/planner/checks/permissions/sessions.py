@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ....common.findings import Finding, join_names
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 from .authority import Authority
 from .hints import suggest_predefined_roles
 

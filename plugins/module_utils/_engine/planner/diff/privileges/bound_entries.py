@@ -15,8 +15,8 @@ from typing import NamedTuple, Optional, Union
 
 from ....common.findings import Finding
 from ....model.changes import SkippedEntry
+from ....model.objects import Object
 from ....model.policy import GrantEntry
-from ....model.snapshot import Object
 
 #: An object kind, a schema (empty for kinds outside schemas), and a column (None for the objects themselves).
 Location = tuple[str, str, Optional[str]]

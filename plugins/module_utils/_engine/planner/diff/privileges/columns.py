@@ -21,8 +21,9 @@ from ....common.grouping import select
 from ....model.acl import Entry, MutableEntries, find_missing
 from ....model.changes import Change, Grant, Revoke, Target
 from ....model.object_id import ObjectId
+from ....model.objects import Object, ObjectGroup
 from ....model.prediction.acls import apply_change, list_entries
-from ....model.snapshot import Object, ObjectGroup, Snapshot
+from ....model.snapshot import Snapshot
 from .acl_changes import make_grants
 
 _Change = TypeVar("_Change", bound=Change)

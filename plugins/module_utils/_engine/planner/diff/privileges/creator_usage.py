@@ -21,8 +21,9 @@ from ....common.privileges import ALL, PUBLIC_OID
 from ....common.timestamps import format_timestamp
 from ....model.desired_state import DesiredState
 from ....model.memberships import find_inheriting, index_inheriting
+from ....model.objects import Schema
 from ....model.policy import CreatorUsage
-from ....model.snapshot import Schema, Snapshot
+from ....model.snapshot import Snapshot
 from ...checks.permissions.authority import Authority
 from ..filters import is_specifically_ignored
 from ..roles.retirements import find_owners

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from ....model.inheritance import Inheritance, Parent, TableName
-from ....model.snapshot import Object, ObjectGroup
+from ....model.objects import Object, ObjectGroup
 from .bound_entries import (
     NO_PRIVILEGES,
     BoundEntries,

@@ -17,7 +17,8 @@ from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Plan, Revoke
 from ....model.initial_privileges import InitialPrivilege
 from ....model.object_id import ObjectId
-from ....model.snapshot import Object, Snapshot
+from ....model.objects import Object
+from ....model.snapshot import Snapshot
 from ..scope import Scope
 
 

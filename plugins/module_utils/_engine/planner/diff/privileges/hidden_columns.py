@@ -16,8 +16,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ....common.privileges import KINDS
+from ....model.objects import Object, ObjectGroup, ObjectList
 from ....model.policy import Policy
-from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
+from ....model.snapshot import Snapshot
 from .bound_entries import NO_PRIVILEGES, BoundEntries, BoundEntry, Indexes, Location, Lookups, ObjectKey
 from .declarations import Declaration, Declarations
 

@@ -13,8 +13,9 @@ from collections.abc import Collection, Iterator
 from ....model.acl_lookup import list_shared_groups
 from ....model.changes import Revoke, SkippedChange
 from ....model.desired_state import DesiredState
+from ....model.objects import ObjectGroup, Uninspected
 from ....model.prediction.retirements import RetiringRoles
-from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
+from ....model.snapshot import Snapshot
 from ..filters import is_in_part, skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import find_owners

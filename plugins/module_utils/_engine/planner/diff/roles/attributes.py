@@ -18,7 +18,8 @@ from ....common.suggestions import Suggester
 from ....common.timestamps import MINUS_INFINITY, is_past
 from ....model.changes import AlterRole, CommentRole, CreateRole, RoleChange, SetSecurityLabel, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
-from ....model.snapshot import Role, RoleRef, Snapshot
+from ....model.roles import Role, RoleRef
+from ....model.snapshot import Snapshot
 from .settings import compare_settings
 
 #: The first version that rejects line breaks in role names, which pg_dumpall cannot write safely.

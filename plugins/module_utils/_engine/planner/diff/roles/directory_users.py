@@ -20,7 +20,8 @@ from ....common.services import API_ROLES
 from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredMembership, DesiredRole, Policy
 from ....model.records import DirectoryUser
-from ....model.snapshot import Role, Snapshot
+from ....model.roles import Role
+from ....model.snapshot import Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from ..filters import is_ignored, is_specifically_ignored
 from .unusable_users import find_unusable_users

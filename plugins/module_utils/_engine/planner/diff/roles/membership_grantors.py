@@ -22,7 +22,8 @@ from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships, find_admins
 from ....model.prediction.memberships import find_default_grantor, get_row_key
 from ....model.prediction.predict import predict
-from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
+from ....model.roles import MEMBERSHIP_OPTIONS, Membership
+from ....model.snapshot import Snapshot
 from ....model.statement import sort_roles
 from .memberships import Edge, collect_options, make_removal
 

@@ -19,7 +19,8 @@ from ....model.desired_state import DesiredState
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
-from ....model.snapshot import Role, RoleRef, Snapshot
+from ....model.roles import Role, RoleRef
+from ....model.snapshot import Snapshot
 from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePassword, SetFingerprint, StateChange
 from ...sql.digest import list_state_to_approve, needs_approval
 from ..filters import is_specifically_ignored

@@ -16,9 +16,11 @@ from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 from ....model.dependencies import Dependency, find_destroyed_objects, group_by_role
+from ....model.objects import ObjectGroup, Schema
 from ....model.policy import DesiredRetirement, Policy
 from ....model.prediction.retirements import RetiringRoles
-from ....model.snapshot import ObjectGroup, RoleRef, Schema, Snapshot
+from ....model.roles import RoleRef
+from ....model.snapshot import Snapshot
 
 NO_RETIRING_ROLES = RetiringRoles()
 

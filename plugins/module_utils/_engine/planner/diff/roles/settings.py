@@ -15,8 +15,9 @@ from ....common.findings import Finding
 from ....common.suggestions import Suggester
 from ....model.changes import SetConfig
 from ....model.policy import Config, DesiredRole, Policy
+from ....model.roles import Role, RoleRef
 from ....model.settings import Value, fold_name, is_custom, matches_stored_value
-from ....model.snapshot import Role, RoleRef, Snapshot
+from ....model.snapshot import Snapshot
 
 #: The values of pg_settings.context that allow ALTER ROLE ... SET.
 _ROLE_CONTEXTS = frozenset({"user", "superuser", "custom"})

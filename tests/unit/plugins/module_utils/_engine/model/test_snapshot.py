@@ -9,14 +9,12 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    Membership,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     Object,
     ObjectList,
-    Role,
-    RoleRef,
     Schema,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import Membership, Role, RoleRef
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 

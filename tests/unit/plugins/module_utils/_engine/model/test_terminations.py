@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RemoveMember
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.terminations import (
     find_terminable_blockers,
 )

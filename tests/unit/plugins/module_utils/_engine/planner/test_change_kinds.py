@@ -22,7 +22,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.roles import (
     apply_role_changes,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.difftext import format_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.reasons import list_reasons
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.skipped_changes import (

@@ -35,8 +35,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Target,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.return_values import (
     build_return_values,

@@ -40,15 +40,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Dependency,
     RoleDependencies,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    DatabaseRow,
-    Membership,
-    Object,
-    Role,
-    RoleRef,
-    Server,
-    Snapshot,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import DatabaseRow, Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import Membership, Role, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import Server
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.other_databases import (
     add_other_databases,
     check_other_databases,

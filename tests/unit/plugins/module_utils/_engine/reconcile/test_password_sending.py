@@ -20,11 +20,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     SetPassword,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PasswordFacts,
-    RoleRef,
-    Snapshot,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import PasswordFacts
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
     get_declared_passwords,

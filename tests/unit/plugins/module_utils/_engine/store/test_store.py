@@ -10,7 +10,7 @@ import hashlib
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Identity, PasswordFacts
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import Identity, PasswordFacts
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
     DeleteFingerprint,
     SetFingerprint,

@@ -33,7 +33,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     ServerSubscription,
     Wrapper,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Role, RoleRef, Snapshot
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import Role, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.drop_blockers import (
     find_drop_blockers,
 )

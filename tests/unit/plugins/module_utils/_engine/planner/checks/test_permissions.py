@@ -21,7 +21,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
     Authority,
 )

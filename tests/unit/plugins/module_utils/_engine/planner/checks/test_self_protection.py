@@ -20,10 +20,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     RemoveMember,
     SkippedChange,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.roles import (
     apply_role_changes,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.self_protection import (
     check_protected_roles,
     find_lockout,

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Grant, Plan, Revoke
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import ObjectList
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import ObjectList
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )

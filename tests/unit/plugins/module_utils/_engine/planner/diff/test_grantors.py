@@ -16,7 +16,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Grant,
     TransientUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
     Authority,
 )

@@ -27,11 +27,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     PolicyOptions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records, StoreStatus
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PasswordFacts,
-    RoleRef,
-    Snapshot,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import PasswordFacts
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import (
     CreateStore,
     DeleteFingerprint,

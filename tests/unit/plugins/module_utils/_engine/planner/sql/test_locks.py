@@ -39,12 +39,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Dependency,
     RoleDependencies,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PUBLIC_REF,
-    LockTable,
-    Object,
-    RoleRef,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import PUBLIC_REF, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import LockTable
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.locks import (
     Locks,
     count_locks,

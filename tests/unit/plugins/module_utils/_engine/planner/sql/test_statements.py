@@ -33,11 +33,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Target,
     TransientUsage,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PUBLIC_REF,
-    Object,
-    RoleRef,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import Object
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import PUBLIC_REF, RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import (
     compose_statements,
     format_sql,

@@ -16,6 +16,7 @@ import psycopg
 import pytest
 import yaml
 
+from tests.support.extension_structures import TIMESCALEDB
 from tests.support.harness import UNCONNECTED, Database, Result, paste
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import adapt_to_database, play, read_fences
@@ -618,6 +619,14 @@ def test_request_is_assessed_where_the_group_has_no_grants(
     databases = {shop.name: yaml.safe_load(MANIFEST), "crm": {"assertions": [assertion]}}
     refused = grant(shop, manifest="{}", databases=databases, login_db=None, **login)
     assert refused.error_code == "assertion_failed" and '"crm"' in refused.text and not may_update(shop), refused
+
+
+def test_request_evaluates_row_security_like_a_run(shop: Database) -> None:
+    """Neither covers the tables in the schema of an extension."""
+    shop.sql(TIMESCALEDB)
+    manifest = MANIFEST + "assertions: [{tables_have: row_security}]"
+    (warning,) = reconcile(shop, manifest).warnings
+    assert grant(shop, manifest=manifest).warnings == [warning]
 
 
 def test_overdue_membership_counts_toward_max_duration(shop: Database) -> None:

@@ -58,7 +58,7 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
     connection = db.connection
     options = Options()
     with db.read_only():
-        roles = read_roles(connection, Policy(assertions=manifest.assertions), options)
+        roles = read_roles(connection, Policy(), options)
         part = DatabasePart(roles.server.database)
         assertions = expire_assertions(manifest.assertions, roles.server.clock)
         desired = DesiredState(assertions=assertions, line_numbers=manifest.line_numbers, part=part)

@@ -84,7 +84,7 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
     check_cluster(snapshot.server.system_identifier, options.guards.expected_system_identifier)
     if policy.complete:
         snapshot = add_initial_state(connection, snapshot)
-    elif has_schema_patterns(policy) or policy.assertions:
+    elif has_schema_patterns(policy):
         snapshot = add_extension_schemas(connection, snapshot)
     return snapshot
 
@@ -102,6 +102,9 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     if not wanted_databases <= known_databases:
         databases = read_cluster(connection, wanted_databases).databases
         snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
+
+    if desired.assertions and not snapshot.extension_schemas:
+        snapshot = add_extension_schemas(connection, snapshot)
 
     scope = compute_scope(desired, snapshot.server.database)
     if desired.complete:

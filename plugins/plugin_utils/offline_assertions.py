@@ -29,6 +29,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.code_use import CodeUse
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     DatabaseRow,
     Object,
@@ -188,6 +189,9 @@ class _SyntheticCatalog:
             groups=tuple(group for group in groups if group.schema is not None),
             named=tuple(group for group in groups if group.schema is None),
             settings=_make_settings(policy),
+            extension_schemas={},
+            code_use=CodeUse(),
+            column_names={},
         )
 
     def _add_schemas(self, role_oids: Mapping[str, int]) -> None:

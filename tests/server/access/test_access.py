@@ -87,7 +87,7 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
     state = read_cluster(connection, [])
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
     groups, code_use = read_together(connection, query_objects(schemas), query_code_use())
-    state = replace(state, groups=groups, code_use=code_use)
+    state = replace(state, groups=groups, code_use=code_use, column_names={})
     return EffectiveAccess(state)
 
 

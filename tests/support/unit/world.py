@@ -31,6 +31,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Revoke,
     Target,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.code_use import CodeUse
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.inheritance import (
     Family,
@@ -233,6 +234,12 @@ class World:
             tuple(self._defaults),
             settings=dict(self._settings),
             inheritance=Inheritance(self._families),
+            subscribed_tables=(),
+            extension_schemas={},
+            code_use=CodeUse(),
+            column_names={},
+            database_owners={},
+            restricted_grantees=frozenset(),
         )
 
     # Changes

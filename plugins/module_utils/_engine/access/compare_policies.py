@@ -70,7 +70,7 @@ def compare_restrictive_policies(before: EffectiveAccess, after: EffectiveAccess
 
 def _list_tables(access: EffectiveAccess, *, permissive: bool) -> Iterator[_SecuredTable]:
     """Yield the tables with their policies of one kind, except those for PUBLIC, which apply regardless of groups."""
-    for oid, security in access.state.code_use.row_security.items():
+    for oid, security in access.code_use.row_security.items():
         policies = [
             policy for policy in security.policies if policy.permissive == permissive and PUBLIC_OID not in policy.roles
         ]

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from ..model.not_read import require
 from ..model.object_id import ObjectId
 from ..model.objects import Object, ObjectList
 from ..model.snapshot import Snapshot
@@ -37,14 +38,18 @@ class EffectiveAccess(Grants):
     """The privileges that roles hold, and the conditions under which they can use them.
 
     Attributes:
+        code_use: See ``Snapshot``. Effective access cannot be computed without it.
+        column_names: Likewise.
         lookup: The relations and functions by OID.
     """
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         super().__init__(state, names)
+        self.code_use = require(state.code_use)
+        self.column_names = require(state.column_names)
         self._prerequisites = Prerequisites(self)
         self.lookup = self._prerequisites.lookup
-        if any(state.code_use):
+        if any(self.code_use):
             self._split_by_conditions()
 
     def find_effective(self, level: int, key: GroupKey, group: AccessGroup, privilege: str) -> RoleSet:
@@ -86,7 +91,7 @@ class EffectiveAccess(Grants):
         return key.kind in ("sequence", "type") or group.conditions.referenced
 
     def _list_function_obstacles(self, oid: int) -> Sequence[Obstacle]:
-        if oid in self.state.code_use.trigger_functions:
+        if oid in self.code_use.trigger_functions:
             return (Obstacle("no_effect", "only a trigger can call it", self.roles.all, absolute=True),)
         function = self.lookup.find_function(oid)
         if function is None:
@@ -107,7 +112,7 @@ class EffectiveAccess(Grants):
 
     def _find_candidates(self) -> set[ObjectId]:
         """Return the objects that can have conditions."""
-        code = self.state.code_use
+        code = self.code_use
         relations = {definition.view for definition in code.views}
         relations.update(code.row_security)
         for relation, _privilege in (*code.relation_calls, *code.foreign_keys):
@@ -151,7 +156,7 @@ class EffectiveAccess(Grants):
                 failing.append((privilege, failing_roles))
             if roles_without_policy:
                 no_policy.append((privilege, roles_without_policy))
-        referenced = ObjectId.of(kind, oid) in self.state.code_use.referenced
+        referenced = ObjectId.of(kind, oid) in self.code_use.referenced
         return Conditions(tuple(limits), tuple(failing), tuple(no_policy), referenced)
 
     def _find_limits(self, kind: str, oid: int, privilege: str) -> tuple[RoleSet, ...]:

@@ -90,8 +90,8 @@ def pair_groups(before: EffectiveAccess, after: EffectiveAccess, key: GroupKey) 
         old_side = old.get_side(oid)
         new_side = new.get_side(oid)
         column_count = None
-        if (old_side.columns or new_side.columns) and oid in after.state.column_names:
-            column_count = len(after.state.column_names[oid])
+        if (old_side.columns or new_side.columns) and oid in after.column_names:
+            column_count = len(after.column_names[oid])
         identity = (old_side.identity, new_side.identity, column_count)
         if identity not in by_identity:
             by_identity[identity] = GroupPair(key, old_side, new_side, column_count)

@@ -18,6 +18,7 @@ from functools import partial
 from typing import NamedTuple
 
 from ..model.code_use import Clause, RelationCall, RowPolicy, RowSecurity
+from ..model.not_read import require
 from ..model.object_id import ObjectId
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
@@ -47,7 +48,7 @@ class Prerequisites:
         self.lookup = ObjectLookup(grants)
         self._grants = grants
         self._roles = grants.roles
-        self._code = grants.state.code_use
+        self._code = require(grants.state.code_use)
         self._views = ViewAccess(grants, self)
         self._cache: dict[object, Sequence[Obstacle]] = {}
         self._depth = 0

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Protocol
 
 from ..model.code_use import ViewUse
+from ..model.not_read import require
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .obstacles import Obstacle, measure_impact
@@ -40,7 +41,7 @@ class ViewAccess:
 
     def __init__(self, grants: Grants, prerequisites: _Prerequisites) -> None:
         self._roles = grants.roles
-        self._definitions = {definition.view: definition for definition in grants.state.code_use.views}
+        self._definitions = {definition.view: definition for definition in require(grants.state.code_use).views}
         self._prerequisites = prerequisites
         self._lookup = prerequisites.lookup
 

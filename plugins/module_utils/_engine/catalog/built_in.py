@@ -14,6 +14,7 @@ from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
 from ..db.queries import Reader, read, read_together
 from ..model.initial_privileges import InitialPrivilege
+from ..model.not_read import NOT_READ
 from ..model.objects import ObjectList
 from ..model.snapshot import Snapshot
 from .extensions import query_extension_schemas
@@ -85,7 +86,9 @@ def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot
 
 def read_initial_privileges(connection: Connection, snapshot: Snapshot) -> frozenset[InitialPrivilege]:
     """Return the privileges that initdb and extension scripts have granted, from the snapshot if it has them."""
-    return snapshot.initial_privileges or read(connection, _query_initial_privileges())
+    if snapshot.initial_privileges is NOT_READ:
+        return read(connection, _query_initial_privileges())
+    return snapshot.initial_privileges
 
 
 def add_initial_state(connection: Connection, snapshot: Snapshot) -> Snapshot:

@@ -34,6 +34,7 @@ from ..db.queries import (
     select_nested_logs,
 )
 from ..model.dependencies import OpenSession
+from ..model.not_read import NOT_READ, NotRead
 from ..model.objects import DatabaseRow, Schema
 from ..model.roles import Membership, Role
 from ..model.server import Identity, Instance, LockTable, PasswordFacts, Server, Setting
@@ -406,15 +407,15 @@ def query_built_in_grantees() -> Reader[set[int]]:
     return {oid for (oid,) in rows}
 
 
-def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting]]:
+def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting] | NotRead]:
     """Return the server's configuration parameters by case-folded name.
 
     Args:
-        names: The parameters for which to check the SET privilege. If there are none, the result is empty.
+        names: The parameters for which to check the SET privilege. If there are none, the result is ``NOT_READ``.
         server: Provides the version, and the role that the plan's statements run as.
     """
     if not names:
-        return {}
+        return NOT_READ
     rows, granted = yield [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), server.current_user))]
 
     settings = {}

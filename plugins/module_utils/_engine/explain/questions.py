@@ -19,6 +19,7 @@ from ..access.planned import PlannedAccess
 from ..common.failure import as_failure
 from ..common.findings import Finding
 from ..common.privileges import COVERS, PUBLIC, is_predefined
+from ..model.not_read import require
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
@@ -167,7 +168,7 @@ def _find_ancestor_privileges(state: Snapshot, selected: Iterable[ComparedObject
             pending.extend(table.oid for table in compared.objects)
     privileges = {}
     while pending:
-        for parent, is_partition in state.code_use.parents.get(pending.popleft(), ()):
+        for parent, is_partition in require(state.code_use).parents.get(pending.popleft(), ()):
             if parent not in privileges:
                 privileges[parent] = _PARTITION_PRIVILEGES if is_partition else _INHERITANCE_PRIVILEGES
                 pending.append(parent)

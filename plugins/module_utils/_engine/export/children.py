@@ -23,6 +23,7 @@ from ..common.names import describe_object
 from ..common.privileges import COVERS
 from ..model.acl import Acl
 from ..model.inheritance import TIMESCALEDB_SCHEMA, Parent, TableName
+from ..model.not_read import require
 from ..model.objects import Object, ObjectGroup, ObjectList
 from ..model.snapshot import Snapshot
 from .initial_acls import Privileges, get_privileges
@@ -61,6 +62,7 @@ class ChildGrants:
         self._supertypes = supertypes
         self._state = state
         self._inheritance = state.inheritance
+        self._extension_schemas = require(state.extension_schemas)
         self._exported = exported
         parents = {family.parent.oid for family in self._inheritance.families}
         schemas = {family.parent.table.schema for family in self._inheritance.families}
@@ -213,12 +215,12 @@ class ChildGrants:
         schema = self._state.schema_named(table.schema)
         if schema is None or not ancestor.extension:
             return False
-        return schema.oid in self._state.extension_schemas and not self._is_managed(table)
+        return schema.oid in self._extension_schemas and not self._is_managed(table)
 
     def _is_managed(self, table: TableName) -> bool:
         for ancestor in self._inheritance.find_ancestors(table):
             schema = self._state.schema_named(ancestor.table.schema)
-            if schema and self._is_exported(ancestor) and schema.oid not in self._state.extension_schemas:
+            if schema and self._is_exported(ancestor) and schema.oid not in self._extension_schemas:
                 return True
         return False
 

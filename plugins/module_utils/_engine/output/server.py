@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ..model.not_read import NOT_READ
 from ..model.snapshot import Snapshot
 
 
@@ -41,11 +42,12 @@ def list_names(snapshot: Snapshot) -> list[str]:
     for group in (*snapshot.groups, *snapshot.named):
         names.append(group.column or "")
         names.extend(item.label for item in group.members.objects())
-    names.extend(column for columns in snapshot.column_names.values() for column in columns)
-    names.extend(policy.name for security in snapshot.code_use.row_security.values() for policy in security.policies)
+    if snapshot.column_names is not NOT_READ:
+        names.extend(column for columns in snapshot.column_names.values() for column in columns)
+    if snapshot.code_use is not NOT_READ:
+        names.extend(policy.name for each in snapshot.code_use.row_security.values() for policy in each.policies)
     for stray in snapshot.stray_objects:
-        for objects in stray.objects.values():
-            names.extend(item.label for item in objects)
+        names.extend(item.label for objects in stray.objects.values() for item in objects)
     for database, other in snapshot.other_databases.items():
         names.append(database)
         names.extend(schema.name for schema in other.schemas.values())

@@ -15,6 +15,7 @@ from datetime import datetime
 from ..common.timestamps import is_past
 from ..db.database import Database
 from ..model.changes import Change, Plan
+from ..model.code_use import CodeUse
 from ..model.desired_state import DesiredState
 from ..model.options import Planning
 from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
@@ -50,7 +51,10 @@ class RotatePasswords(Goal):
         return inspection.snapshot
 
     def read_all_objects(self, db: Database, snapshot: Snapshot, scope: Scope, changes: Sequence[Change]) -> Snapshot:
-        return snapshot  # A password changes nobody's privileges.
+        # A password changes nobody's privileges, so the assessment would be the same with any other values.
+        return replace(
+            snapshot, code_use=CodeUse(), column_names={}, database_owners={}, restricted_grantees=frozenset()
+        )
 
     def needs_store(self, planning: Planning) -> bool:
         return self._keyed or any(role.managed_password for role in self.policy.roles.values())

@@ -61,7 +61,7 @@ def collect_access(
         "reasons": list(policy.reasons.items()),
         "privileges": privileges,
         "memberships": memberships,
-        **index.to_data(overview.before.state.code_use),
+        **index.to_data(overview.before.code_use),
         "matrix": [cell._asdict() for cell in overview.matrix.cells],
         "matrix_has_members": overview.matrix.has_members,
         "statements": _list_statements(outcome),

@@ -23,6 +23,7 @@ from ...access.object_lookup import LocatedObject
 from ...access.role_sets import AFTER_SELF_GRANT, PUBLIC_BIT, RoleSet, split_roles
 from ...common.privileges import is_system_schema
 from ...model.memberships import Memberships
+from ...model.not_read import require
 from ...model.object_links import TriggerCall
 from ...model.policy import Assertion
 from .object_graph import Operation
@@ -127,7 +128,7 @@ class Delegations:
     def _find_callers(self, function: LocatedObject) -> Iterator[PrivilegePath]:
         oid = function.item.oid
         for path in self._holders.find_holders(function, ["EXECUTE"]):
-            if oid in self._state.code_use.trigger_functions:
+            if oid in require(self._state.code_use).trigger_functions:
                 # A trigger function cannot be called directly, but it can be attached to a temporary table.
                 yield replace(path, roles=path.roles & self._trigger_creators)
             else:

@@ -21,6 +21,7 @@ from ...access.view_access import UPDATABLE_BITS
 from ...common.patterns import is_pattern, matches_any
 from ...common.privileges import ASSERTED_PRIVILEGES, ROW_WRITES, is_system_schema
 from ...model.inheritance import TableName
+from ...model.not_read import require
 from ...model.object_links import ObjectLinks, RuleUse
 from ...model.policy import ObjectSelector
 from .selection import covers, covers_kind
@@ -93,7 +94,7 @@ class ObjectGraph:
 
         self.parents: dict[int, list[LocatedObject]] = defaultdict(list)
         self._children: dict[int, list[int]] = defaultdict(list)
-        self._updatable = {definition.view: definition.updatable[1] for definition in access.state.code_use.views}
+        self._updatable = {definition.view: definition.updatable[1] for definition in access.code_use.views}
         self._links: dict[Operation, list[_Link]] = defaultdict(list)
         self._add_links(links)
 
@@ -134,7 +135,8 @@ class ObjectGraph:
         for group in state.groups:
             if group.kind == "table" and group.extension:
                 members.update(item.oid for item in group.members.objects())
-        extension_schemas = {schema.name for schema in state.schemas.values() if schema.oid in state.extension_schemas}
+        extensions = require(state.extension_schemas)
+        extension_schemas = {schema.name for schema in state.schemas.values() if schema.oid in extensions}
         naming_tables = [selector for selector in selectors if _is_literal(selector.name)]
         naming_schemas = [selector for selector in selectors if _is_literal(selector.schema)]
 

@@ -50,7 +50,7 @@ class _LossSplitter:
 
     def split(self, fact: Fact) -> Iterator[Fact]:
         """Yield the facts that replace one. Any other than a partial loss of tables is returned unchanged."""
-        if not (self._after.access.state.column_names and _can_be_partial(fact)):
+        if not (self._after.access.column_names and _can_be_partial(fact)):
             yield fact
             return
         with_columns = self._after.access.find_columns(fact.form.kind, fact.schema)
@@ -116,7 +116,7 @@ class _LossSplitter:
         access = self._after.access
         key = GroupKey(fact.form.kind, fact.schema)
         oid, _group = self._after.index(fact)[name]
-        users = dict.fromkeys(access.state.column_names.get(oid, ()), NO_USERS)
+        users = dict.fromkeys(access.column_names.get(oid, ()), NO_USERS)
         for column in users:
             group = access.index(key._replace(column=column)).get(oid)
             if group is None:

@@ -81,7 +81,7 @@ def _mark_function(fact: Fact, name: str, before: Holdings, after: Holdings) -> 
     if old is None or new is None:
         return form
     oid, group = new
-    if oid in after.access.state.code_use.definers:
+    if oid in after.access.code_use.definers:
         owner = quote_role(after.access.roles.get_name(group.owner))
         return form._replace(danger=f"run SECURITY DEFINER code as {owner}")
     is_public = old[1].holders.get("EXECUTE", 0) & group.holders.get("EXECUTE", 0) & PUBLIC_BIT

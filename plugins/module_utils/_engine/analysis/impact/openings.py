@@ -21,6 +21,7 @@ from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
 from ...model.changes import AddMember, AlterRole, Change, CreateDatabase, Plan, SetSecurityLabel
 from ...model.memberships import DATABASE_OWNER, find_inheriting, omit_creator_rows
+from ...model.not_read import require
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
 from ...model.prediction.retirements import RetiringRoles
@@ -174,7 +175,7 @@ def list_privileged_lines(
     """
     before, after = sides
     new_owners = {old: new.oid for old, new in RetiringRoles.from_changes(plan.changes).new_owners.items()}
-    owners = {name: new_owners.get(owner, owner) for name, owner in before.database_owners.items()}
+    owners = {name: new_owners.get(owner, owner) for name, owner in require(before.database_owners).items()}
     after = replace(after, database_owners=owners)
 
     openings = [*_list_role_openings(plan.changes, before), *list_state_openings(plan.state_changes)]

@@ -17,6 +17,7 @@ from ...common.privileges import PUBLIC_OID, SHARED_KINDS, is_predefined
 from ...common.services import API_ROLES, MARKER_GROUPS
 from ...model.acl_lookup import list_shared_groups
 from ...model.memberships import DATABASE_OWNER, Memberships
+from ...model.not_read import require
 from ...model.policy import TemporaryAccessPolicy
 from ...model.snapshot import Snapshot
 
@@ -152,7 +153,7 @@ def select_strongest(capabilities: Collection[Capability]) -> Set[Capability]:
 
 def list_owners(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     """Yield the owners of all databases and of the snapshot's existing objects, each with what it owns."""
-    for name, owner in state.database_owners.items():
+    for name, owner in require(state.database_owners).items():
         yield owner, Capability("database", name)
     for group in state.groups:
         if group.schema is not None:
@@ -173,7 +174,7 @@ def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Capability]]:
 
 def _list_restricted_grantees(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     """Yield the roles that have been granted privileges on parameters or in ``pg_catalog``."""
-    for oid, local in state.restricted_grantees:
+    for oid, local in require(state.restricted_grantees):
         yield oid, Capability(SPECIAL, RESTRICTED_FEATURES, local)
     # These have the plan's own grants.
     for group in (*state.groups, *state.named):

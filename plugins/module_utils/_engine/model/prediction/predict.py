@@ -18,6 +18,7 @@ from ...common.privileges import SHARED_KINDS
 from ..acl import Acl
 from ..acl_lookup import list_shared_groups
 from ..changes import Change, Grant, GrantDefault, Revoke, RevokeDefault
+from ..not_read import NOT_READ
 from ..objects import DatabaseRow, ObjectGroup, ObjectList, Schema
 from ..snapshot import Snapshot
 from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
@@ -84,7 +85,7 @@ class _AclPredictor:
             return tuple(group for group in self._project(groups) if group.schema is None or group.schema in schemas)
 
         uninspected = state.uninspected
-        if uninspected is not None:
+        if uninspected is not NOT_READ:
             uninspected = replace(uninspected, groups=project_remaining(uninspected.groups))
         return replace(
             state,

@@ -17,6 +17,7 @@ from ...common.patterns import is_pattern, matches
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
 from ...model.desired_state import DesiredState
+from ...model.not_read import require
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
 from ...model.snapshot import Snapshot
 
@@ -32,7 +33,7 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
         return desired
     existing = set()
     for schema in snapshot.schemas.values():
-        if not is_system_schema(schema.name) and schema.oid not in snapshot.extension_schemas:
+        if not is_system_schema(schema.name) and schema.oid not in require(snapshot.extension_schemas):
             existing.add(schema.name)
     declared = {name for name in desired.schemas if not is_pattern(name)}
     return _PatternExpander(desired, sorted(existing | declared)).expand(snapshot)

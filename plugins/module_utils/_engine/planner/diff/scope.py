@@ -22,6 +22,7 @@ from ...common.privileges import (
 )
 from ...common.services import ADMIN_GROUPS, CUSTOMER_GROUPS
 from ...model.desired_state import DesiredState
+from ...model.not_read import require
 from ...model.objects import Schema
 from ...model.policy import DesiredRole, Policy
 from ...model.snapshot import Snapshot
@@ -150,13 +151,13 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
             built_in.add(name)
         elif belongs_to_provider(schema, snapshot) or matches_any(name, desired.ignore_schemas):
             ignored.add(name)
-        elif schema.oid in snapshot.extension_schemas:
+        elif schema.oid in require(snapshot.extension_schemas):
             built_in.add(name)
         else:
             unlisted.add(name)
 
     # The system schemas are large, and rarely have anything to compare.
-    changed = {name for name, grantee in snapshot.system_grantees if snapshot.ref(grantee).name not in exempt}
+    changed = {name for name, grantee in require(snapshot.system_grantees) if snapshot.ref(grantee).name not in exempt}
     inspected = {name for name in built_in if name in changed or not is_system_schema(name)}
     return desired, Scope(
         schemas={**scope.schemas, **dict.fromkeys(sorted(unlisted), COMPLETE)},

@@ -17,6 +17,7 @@ from ...common.grouping import select
 from ...db.send import concurrent_update
 from ...model.changes import TEMPLATE, AddMember, Change, DropOwned, Grant, Plan, ReassignOwned, Revoke, RoleChange
 from ...model.desired_state import DesiredState
+from ...model.not_read import NOT_READ
 from ...model.prediction.predict import predict
 from ...model.prediction.retirements import RetiringRoles
 from ...model.snapshot import Snapshot
@@ -43,9 +44,11 @@ def predict_cluster_part(inspection: Inspection, cluster: Plan, *, in_template: 
     retiring = RetiringRoles.from_changes(changes)
     _check_retirements(inspection.desired, current, retiring)
     strays = tuple(stray for stray in current.stray_objects if stray.owner not in retiring.roles)
-    # The cluster part already guards the subscriptions of the logins that it drops.
-    retired_logins = {role.oid for role in current.roles.values() if role.login and role.oid in retiring.roles}
-    subscribed = tuple(table for table in current.subscribed_tables if table.subscriber not in retired_logins)
+    subscribed = current.subscribed_tables
+    if subscribed is not NOT_READ:
+        # The cluster part already guards the subscriptions of the logins that it drops.
+        retired_logins = {role.oid for role in current.roles.values() if role.login and role.oid in retiring.roles}
+        subscribed = tuple(table for table in subscribed if table.subscriber not in retired_logins)
     predicted = replace(predict(current, changes), stray_objects=strays, subscribed_tables=subscribed)
     return replace(inspection, snapshot=predicted, current=current, preceding=replace(cluster, changes=changes))
 

@@ -34,6 +34,7 @@ from ...model.changes import (
     ReassignOwned,
     Revoke,
 )
+from ...model.not_read import NOT_READ
 from ...model.object_id import ObjectId
 from ...model.objects import ObjectGroup
 from ...model.snapshot import Snapshot
@@ -94,7 +95,7 @@ def _list_predicted_privileges(
 
     functions = [oid for catalog, oid in changed if catalog == KINDS["function"].catalog]
     trigger_functions = read_trigger_functions(connection, functions)
-    uninspected = state.uninspected.groups if state.uninspected else ()
+    uninspected = () if state.uninspected is NOT_READ else state.uninspected.groups
     for group in (*list_shared_groups(state), *state.groups, *uninspected):
         if not changed or group.acl.grantees().keys().isdisjoint(roles):
             continue

@@ -30,6 +30,7 @@ from ...model.acl_lookup import merge_schemaless
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
+from ...model.not_read import NOT_READ
 from ...model.options import Options
 from ...model.policy import PGROLES, DefaultPrivilegeEntry, GrantEntry, Policy
 from ...model.records import Records
@@ -103,7 +104,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         databases = read_cluster(connection, wanted_databases).databases
         snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
 
-    if desired.assertions and not snapshot.extension_schemas:
+    if desired.assertions and snapshot.extension_schemas is NOT_READ:
         snapshot = add_extension_schemas(connection, snapshot)
 
     scope = compute_scope(desired, snapshot.server.database)

@@ -17,6 +17,7 @@ from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, Grant, RemoveMember, TransientUsage
 from ....model.memberships import Memberships
+from ....model.not_read import NOT_READ
 from ....model.prediction.predict import predict
 from ....model.roles import Membership, RoleRef
 from ....model.snapshot import Snapshot
@@ -139,7 +140,7 @@ class Authority(Memberships):
 
     @cached_property
     def _grants(self) -> Grants:
-        return Grants(predict(replace(self._state, groups=(), named=(), uninspected=None), self._usage))
+        return Grants(predict(replace(self._state, groups=(), named=(), uninspected=NOT_READ), self._usage))
 
     def plan_transient_usage(self, role: RoleRef, name: str) -> TransientUsage | None:
         """Return the change that grants a role USAGE on a schema for a few statements, or None if that is denied."""

@@ -16,6 +16,7 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import Change, SetConfig
+from ....model.not_read import require
 from ....model.settings import fold_name
 from ....model.snapshot import Snapshot
 from ...diff.roles.settings import can_be_set
@@ -35,7 +36,7 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
         name = fold_name(change.name)
         if not can_be_set(name, state):
             continue  # Not even a superuser can set it. planner/diff/roles/settings.py reports that.
-        setting = state.settings.get(name)
+        setting = require(state.settings).get(name)
         if setting is not None and (setting.context == "user" or setting.granted):
             continue
         # Any login can give itself a parameter of a library that is not loaded. If the service refused to reset that,

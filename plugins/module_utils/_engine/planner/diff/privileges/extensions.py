@@ -16,6 +16,7 @@ from ....common.privileges import KINDS, PUBLIC_OID
 from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Plan, Revoke
 from ....model.initial_privileges import InitialPrivilege
+from ....model.not_read import require
 from ....model.object_id import ObjectId
 from ....model.objects import Object
 from ....model.snapshot import Snapshot
@@ -43,7 +44,7 @@ def omit_built_in_privileges(changes: Iterable[Change], scope: Scope, snapshot: 
 
     An object of PostgreSQL or an extension that has no initial privileges on record began with its built-in ACL.
     """
-    initial = snapshot.initial_privileges
+    initial = require(snapshot.initial_privileges)
     recorded = {ObjectId(each.catalog, each.oid) for each in initial if each.column is None}
     acls = AclLookup(snapshot)
     remaining: list[Change] = []

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator
 from ....model.acl_lookup import list_shared_groups
 from ....model.changes import Revoke, SkippedChange
 from ....model.desired_state import DesiredState
+from ....model.not_read import NOT_READ
 from ....model.objects import ObjectGroup, Uninspected
 from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import Snapshot
@@ -39,7 +40,7 @@ def find_unmanaged_privileges(
 
     The list is empty if the snapshot was read without ``uninspected``.
     """
-    if snapshot.uninspected is None:
+    if snapshot.uninspected is NOT_READ:
         return []
     declared = find_declared_roles(policy, snapshot)
     owners = _find_object_owners(snapshot, snapshot.uninspected, retiring)

@@ -14,6 +14,7 @@ from dataclasses import replace
 from ....common.findings import Finding
 from ....common.suggestions import Suggester
 from ....model.changes import SetConfig
+from ....model.not_read import require
 from ....model.policy import Config, DesiredRole, Policy
 from ....model.roles import Role, RoleRef
 from ....model.settings import Value, fold_name, is_custom, matches_stored_value
@@ -54,6 +55,8 @@ def compare_settings(declared: DesiredRole, role: Role, snapshot: Snapshot) -> I
         for change in _compare_values(declared.config, role.config, role.ref, declared.source, snapshot):
             yield replace(change, omitted="config" in declared.omitted_keys)
 
+    if declared.database_config is None and not declared.config:
+        return
     omitted = "database_config" in declared.omitted_keys
     for change in _compare_values(
         declared.database_config or {}, role.database_config, role.ref, declared.source, snapshot
@@ -84,8 +87,8 @@ def _compare_values(
         spelling = name
         if name in stored_spellings:
             spelling = stored_spellings[name]
-        elif name in snapshot.settings:
-            spelling = snapshot.settings[name].name
+        elif name in require(snapshot.settings):
+            spelling = require(snapshot.settings)[name].name
         before = stored.get(spelling)
         if before is None or not matches_stored_value(name, before, value):
             yield SetConfig(role, spelling, value, before, source)
@@ -96,7 +99,7 @@ def _compare_values(
 
 def can_be_set(name: str, snapshot: Snapshot) -> bool:
     """Return whether a parameter, given by its case-folded name, can be set on a role. Custom parameters always can."""
-    setting = snapshot.settings.get(name)
+    setting = require(snapshot.settings).get(name)
     if setting is None:
         return is_custom(name)
     return setting.context in _ROLE_CONTEXTS and name not in _TRANSACTION_SETTINGS
@@ -148,7 +151,7 @@ def _check_name(name: str, snapshot: Snapshot) -> Finding | None:
     if name in _TRANSACTION_SETTINGS:
         message = f'parameter "{name}" applies to a transaction or session and cannot be set for a role'
         hint = "Remove it." if name == "seed" else f'Did you mean "default_{name}"?'
-    elif name in snapshot.settings:
+    elif name in require(snapshot.settings):
         message = f'parameter "{name}" applies to the server or a connection and cannot be set for a role'
         hint = "Set it in the server configuration."
     else:
@@ -158,7 +161,7 @@ def _check_name(name: str, snapshot: Snapshot) -> Finding | None:
 
 
 def _suggest_parameter(name: str, snapshot: Snapshot) -> str:
-    settable = [known for known, setting in snapshot.settings.items() if setting.context in _ROLE_CONTEXTS]
+    settable = [known for known, setting in require(snapshot.settings).items() if setting.context in _ROLE_CONTEXTS]
     suggestion = Suggester(settable).nearest(name)
     if suggestion:
         return f'Did you mean "{suggestion}"?'

@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Acl
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.not_read import require
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     Object,
     ObjectList,
@@ -91,3 +92,12 @@ def test_derived_snapshot_reflects_added_and_renamed_roles() -> None:
 def test_both_the_login_and_the_session_role_are_executors() -> None:
     world = World(admin_login="deploy", login="robot")
     assert world.state.running_as == {world.oid("deploy"), world.oid("robot")}
+
+
+def test_part_that_was_not_read_does_not_pass_for_an_empty_one() -> None:
+    state = World().state
+    assert require(state.subscribed_tables) == ()
+    with pytest.raises(RuntimeError, match="not read"):
+        require(state.system_grantees)
+    with pytest.raises(TypeError, match="not read"):
+        list(state.system_grantees or ())

@@ -29,10 +29,8 @@ LEFT JOIN pg_depend AS x ON x.classid = 'pg_class'::regclass AND x.objid = p.oid
 """
 
 
-def query_inheritance(*, needed: bool = True) -> Reader[Inheritance]:
-    """Return the children of all tables in the connected database, or none unless they are ``needed``."""
-    if not needed:
-        return Inheritance()
+def query_inheritance() -> Reader[Inheritance]:
+    """Return the children of all tables in the connected database."""
     (rows,) = yield [(_FAMILIES, ())]
     families = []
     for oid, schema, name, owner, extension, child_schema, names in rows:

@@ -119,7 +119,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         query_all_columns(list_closed_columns(desired)),
         query_row_sources(needed=_grants_tables(desired), hides_columns=bool(desired.hiding_sources)),
         query_foreign_tables(needed=PGROLES in desired.formats.values()),
-        query_inheritance(needed=bool(scope.inspected or desired.assertions)),
+        query_inheritance(),
         query_objects(schemas),
         query_default_acls(),
         query_triggers(schemas),

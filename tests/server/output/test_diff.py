@@ -58,7 +58,7 @@ def test_diff_shows_no_password(db: Database) -> None:
     (diff,) = result.diff
     assert (diff["before"], diff["after"]) == (
         "roles:\n  - {name: r}\n",
-        "roles:\n  - {name: r, password: (changed)}\nstate_changes:\n  - record the password fingerprint of r\n",
+        'roles:\n  - {name: r, password: "(changed)"}\nstate_changes:\n  - record the password fingerprint of r\n',
     )
     assert result.sql == ["ALTER ROLE \"r\" PASSWORD '********'"]
     applied = db.reconcile(head % new, diff=True, **surplus.KEY)
@@ -167,7 +167,7 @@ def test_playbook_prints_suppressed_revokes_without_a_change(db: Database, tmp_p
     (tmp_path / "site.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
     played = play(db, tmp_path, "site.yml", "--diff")
     assert (played.status, played.changed) == (0, 0), played.output
-    assert played.output.count("- {role: r, privileges: [DELETE], object: table s.t}") == 4
+    assert played.output.count('- {role: r, privileges: [DELETE], object: "table s.t"}') == 4
 
 
 def test_diff_distinguishes_suppressed_revokes_from_changes(db: Database) -> None:
@@ -175,7 +175,7 @@ def test_diff_distinguishes_suppressed_revokes_from_changes(db: Database) -> Non
     db.sql("ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT DELETE ON TABLES TO r")
     manifest = "roles: [{name: r, privilege_reconciliation: additive}]\nschemas: [{name: s}]\n"
     (diff,) = db.reconcile(manifest + format_grants(format_entry("SELECT", TABLE)), check=True, diff=True).diff
-    assert (diff["before"], diff["after"]) == ("", "grants:\n  - {role: r, privileges: [USAGE], object: schema s}\n")
+    assert (diff["before"], diff["after"]) == ("", 'grants:\n  - {role: r, privileges: [USAGE], object: "schema s"}\n')
     assert yaml.safe_load(diff["suppressed"]) == {
         "grants": [{"role": "r", "privileges": ["SELECT"], "object": "table s.t", "grant_option_only": True}],
         "default_privileges": [

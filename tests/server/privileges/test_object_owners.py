@@ -130,7 +130,7 @@ def test_privileges_are_planned_against_the_rewritten_acls(db: Database, output:
     assert "~ s.t: row security will exempt app instead of old as the owner" in list_lines(planned)
     assert "- old will lose owner privileges on sequence s.t_id_seq" in list_lines(planned)
     assert "- old will lose SELECT on s.t (row security: all rows become hidden)" in list_lines(planned)
-    assert "object_owners: {table t: app}" in planned["diff"][0]["after"]
+    assert 'object_owners: {"table t": app}' in planned["diff"][0]["after"]
 
     db.converge(manifest, approve=True, output_dir=output.output_dir)
     assert db.acl("s.t") == {f"app={db.full}/app", "reader=r/app", "old=r/app"}

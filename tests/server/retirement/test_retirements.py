@@ -258,7 +258,7 @@ def test_diff_shows_dropped_roles_and_their_objects(db: Database) -> None:
     }
     (diff,) = db.reconcile(want, check=True, diff=True).diff
     assert diff["before"] == (
-        "roles:\n  - {name: gone}\n  - {name: old}\nretirements:\n  - {role: gone, objects: [table public.t]}\n"
+        'roles:\n  - {name: gone}\n  - {name: old}\nretirements:\n  - {role: gone, objects: ["table public.t"]}\n'
     )
     assert diff["after"] == "retirements:\n  - {role: old, reassign_owned_to: new_owner}\n"
 

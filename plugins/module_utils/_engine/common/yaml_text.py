@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from .escaping import is_visible
@@ -31,7 +31,7 @@ _WORD = re.compile(r"[^ ]+ ?| ")
 _PLAIN = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Z]+)?", re.ASCII)
 
 #: The words that YAML 1.1 reads as booleans or null.
-RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+_RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 
 _SHORT_ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
@@ -134,28 +134,23 @@ def _wrap_string(text: str, indent: str) -> list[str]:
 
 def format_value(value: Any) -> str:
     """Return a value in flow style, on a single line, with quotes only where YAML needs them."""
-    return format_flow(value, _format_string)
-
-
-def format_flow(value: Any, format_string: Callable[[str], str]) -> str:
-    """Return a value in flow style, on a single line. ``format_string`` quotes each string as needed."""
     if isinstance(value, Mapping):
         pairs = []
         for key, item in value.items():
-            pairs.append(f"{format_flow(key, format_string)}: {format_flow(item, format_string)}")
+            pairs.append(f"{format_value(key)}: {format_value(item)}")
         return "{" + ", ".join(pairs) + "}"
     if isinstance(value, (list, tuple)):
-        items = [format_flow(item, format_string) for item in value]
+        items = [format_value(item) for item in value]
         return "[" + ", ".join(items) + "]"
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int):
         return str(value)
-    return format_string(str(value))
+    return _format_string(str(value))
 
 
 def _format_string(text: str) -> str:
-    if _PLAIN.fullmatch(text) and text.lower() not in RESERVED_WORDS:
+    if _PLAIN.fullmatch(text) and text.lower() not in _RESERVED_WORDS:
         return text
     return quote_string(text)
 

@@ -8,13 +8,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection, Iterable, Sequence
 
 from ...access.grants import PREDEFINED_PRIVILEGES
 from ...common.display_names import join_roles
 from ...common.findings import Finding
 from ...common.privileges import PUBLIC_OID, SHARED_KINDS, is_predefined
+from ...common.yaml_text import format_value
 from ...model.memberships import find_inheriting, index_inheriting
 from ...model.objects import DatabaseRow
 from ...model.snapshot import Snapshot
@@ -62,12 +62,12 @@ def warn_about_connect(
         # Before PostgreSQL 16, a login with NOINHERIT does not get the group's CONNECT.
         if state.server.version < 16 and any(not role.inherit and role.name in unable for role in state.roles.values()):
             grantees = unable
-        target = f"{{type: database, name: {json.dumps(database.name)}}}"
+        entry = {"role": grantees, "privileges": "CONNECT", "object": {"type": "database", "name": database.name}}
         message = (
             f'{join_roles(unable)} cannot connect to database "{database.name}", '
             f'even with temporary access to "{group}"'
         )
-        hint = f"Add {{role: {json.dumps(grantees)}, privileges: CONNECT, object: {target}}} to grants, and apply it."
+        hint = f"Add {format_value(entry)} to grants, and apply it."
         warnings.append(
             Finding.warning(
                 "member_cannot_connect", message, roles=[group, *unable], objects=[database.name], hint=hint

@@ -84,7 +84,7 @@ EXAMPLES = (
         'ALTER ROLE "a" SET "work_mem" = \'1MB\'',
         "roles[0]",
         'ALTER ROLE "a" RESET "work_mem"',
-        ("- {name: a, config: {}}", "+ {name: a, config: {work_mem: 1MB}}"),
+        ("- {name: a, config: {}}", '+ {name: a, config: {work_mem: "1MB"}}'),
     ),
     Example(
         model.SetSecurityLabel(A, "anon", "MASKED", None, "roles[0]"),
@@ -98,7 +98,7 @@ EXAMPLES = (
         "ALTER ROLE \"a\" PASSWORD '********'",
         "roles[0].password",
         "role a keeps its new password",
-        ("- {name: a}", "+ {name: a, password: (changed)}"),
+        ("- {name: a}", '+ {name: a, password: "(changed)"}'),
     ),
     Example(
         model.AddMember(B, A, {}, "memberships[0]"),
@@ -133,21 +133,21 @@ EXAMPLES = (
         'ALTER TABLE "s"."t" OWNER TO "a"',
         "schemas[0]",
         'ALTER TABLE "s"."t" OWNER TO "o"',
-        ("- {name: s, object_owners: {table t: o}}", "+ {name: s, object_owners: {table t: a}}"),
+        ('- {name: s, object_owners: {"table t": o}}', '+ {name: s, object_owners: {"table t": a}}'),
     ),
     Example(
         model.Grant(TABLE, A, SELECT, sources=("grants[0]",)),
         'GRANT SELECT ON TABLE "s"."t" TO "a"',
         "grants[0]",
         'REVOKE SELECT ON TABLE "s"."t" FROM "a"',
-        ("+ {role: a, privileges: [SELECT], object: table s.t}",),
+        ('+ {role: a, privileges: [SELECT], object: "table s.t"}',),
     ),
     Example(
         model.Revoke(TABLE, B, SELECT, O, sources=("schemas[0]",)),
         'REVOKE SELECT ON TABLE "s"."t" FROM "b"',
         "not declared, but in the scope of schemas[0]",
         'GRANT SELECT ON TABLE "s"."t" TO "b"',
-        ("- {role: b, privileges: [SELECT], object: table s.t}",),
+        ('- {role: b, privileges: [SELECT], object: "table s.t"}',),
     ),
     # This change produces SQL only together with statements that run as this role, and they revert it.
     Example(
@@ -183,7 +183,7 @@ EXAMPLES = (
         'DROP OWNED BY "a" /* deletes policies: p on s.t */',
         "retirements[0]",
         "the privileges held or granted by role a are revoked, and these objects are dropped: policy p on s.t",
-        ("- {role: a, policies: [p on s.t]}",),
+        ('- {role: a, policies: ["p on s.t"]}',),
     ),
     Example(
         model.DropRole(A, "retirements[0]"),

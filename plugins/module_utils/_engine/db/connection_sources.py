@@ -21,6 +21,7 @@ from ..common.address import is_socket
 from ..common.driver import psycopg
 from ..common.failure import as_failure
 from ..common.findings import Finding
+from ..model.settings import is_off
 from .connection_service import read_parameters, start_connecting
 
 #: The ways to set a parameter in libpq's ``options``: ``-c name=value``, ``-cname=value`` and ``--name=value``.
@@ -98,7 +99,7 @@ def _find_server_problems(
 def check_writable(sources: Mapping[str, str]) -> None:
     """Raise Failure if the client asks for read-only transactions, which a task that writes would override."""
     value = _read_settings(sources).get("default_transaction_read_only", "off")
-    if value.lower() not in ("off", "false", "no", "0"):
+    if not is_off(value):
         message = f"a task cannot make changes while default_transaction_read_only is set {_IN_OPTIONS}"
         raise as_failure([Finding(message=message, hint="Remove the setting, or run in check mode.")])
 

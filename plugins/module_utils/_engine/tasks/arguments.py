@@ -29,9 +29,6 @@ MIN_KEY_LENGTH = 16
 #: Free-form options, which have validators of their own. In an export, ``databases`` is only a list of names.
 _VALIDATED_SEPARATELY = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})
 
-#: Extra variables and AWX surveys supply booleans as strings.
-_BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
-
 
 def remove_unset(arguments: Mapping[str, Any], spec: Options) -> dict[str, Any]:
     """Return the arguments without the blank ones that count as omitted. ``read_params`` reports the others."""
@@ -61,11 +58,8 @@ def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, 
     for name, value in arguments.items():
         if name in free_form and is_blank(value):
             report.add(name, *describe_blank(value, spec[name]))
-        if name not in known_names or name in free_form:
-            continue
-        if name in spec and spec[name]["type"] == "bool":
-            value = _BOOLEANS.get(str(value).lower(), value)
-        given[name] = value
+        if name in known_names and name not in free_form:
+            given[name] = value
     simple_options = {name: option for name, option in spec.items() if name not in free_form}
     fields = Validator(report).read_fields(given, {"options": simple_options})
 

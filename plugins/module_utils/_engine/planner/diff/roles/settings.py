@@ -17,7 +17,7 @@ from ....model.changes import SetConfig
 from ....model.not_read import require
 from ....model.policy import Config, DesiredRole, Policy
 from ....model.roles import Role, RoleRef
-from ....model.settings import Value, fold_name, is_custom, matches_stored_value
+from ....model.settings import Value, fold_name, is_custom, is_off, matches_stored_value
 from ....model.snapshot import Snapshot
 
 #: The values of pg_settings.context that allow ALTER ROLE ... SET.
@@ -28,7 +28,6 @@ _EMPTY_LISTS_SINCE = 19
 
 #: The first version in which standard_conforming_strings cannot be turned off.
 _STANDARD_STRINGS_SINCE = 19
-_FALSE_VALUES = ("off", "false", "no", "0")
 
 #: Parameters of a transaction or session. Setting them on a role has no effect, and PostgreSQL 16 and later refuse to
 #: reset them (GUC_NO_RESET in guc_tables.c).
@@ -172,11 +171,7 @@ def _check_value(name: str, value: Value, version: int) -> Finding | None:
     """Check for values that only some versions reject. The server validates all others."""
     if not value and version < _EMPTY_LISTS_SINCE:
         message = f'an empty "{name}" requires PostgreSQL {_EMPTY_LISTS_SINCE}, but the server is version {version}'
-    elif (
-        name == "standard_conforming_strings"
-        and version >= _STANDARD_STRINGS_SINCE
-        and value[0].lower() in _FALSE_VALUES
-    ):
+    elif name == "standard_conforming_strings" and version >= _STANDARD_STRINGS_SINCE and is_off(value[0]):
         message = f'parameter "{name}" cannot be turned off in PostgreSQL {version}'
     else:
         return None

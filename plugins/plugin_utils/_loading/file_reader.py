@@ -26,7 +26,8 @@ from ...module_utils._engine.manifest.spec import SECTIONS
 #: A directory can hold the manifests of many databases.
 _MAX_DIRECTORY_SIZE = 4 * MAX_FILE_SIZE
 
-_JSON_START = re.compile(r'\s*\{\s*"(\w+)"')
+#: The start of a JSON object. The group is its first key, if that is a word.
+JSON_START = re.compile(r'\s*\{\s*"(?:(\w+)")?')
 
 ENCODING_HINT = "Save the file as UTF-8, and not as UTF-16 or in a Windows code page."
 
@@ -139,7 +140,7 @@ def _read_path(
 def _is_misnamed(path: str, read: Callable[[str], bytes], roots: Sequence[str]) -> bool:
     """Return whether a file without a YAML suffix is evidently meant as a manifest."""
     if path.lower().endswith(".json"):
-        start = _JSON_START.match(_read_file(path, read, roots).text)
+        start = JSON_START.match(_read_file(path, read, roots).text)
         return start is not None and start[1] in SECTIONS
     # Notepad appends .txt, and Explorer hides it.
     return _is_yaml(path.lower().removesuffix(".txt").rstrip())

@@ -19,13 +19,11 @@ import yaml
 from ...module_utils._engine.common.text_checks import TEMPLATE
 from ...module_utils._engine.manifest.limits import MAX_DEPTH, MAX_VALUES, SPLIT_HINT
 from ...module_utils._engine.validation.report import Report
-from .file_reader import ENCODING_HINT
+from .file_reader import ENCODING_HINT, JSON_START
 from .yaml_nodes import TEMPLATE_HINT
 
 #: Without the C parser, a manifest with thousands of entries takes seconds.
 _LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-
-_JSON_START = re.compile(r'\s*\{\s*"')
 
 #: JSON escapes a character outside the basic plane as two surrogates. An escaped backslash starts no such escape.
 _SURROGATES = re.compile(r"\\\\|(\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2})")
@@ -39,7 +37,7 @@ _INDENTING_TAB = re.compile(r"[ -]*\t")
 
 def open_loader(text: str) -> Any:
     """Return PyYAML's loader for YAML or JSON. Both this function and the loader raise ``yaml.YAMLError``."""
-    if _JSON_START.match(text):
+    if JSON_START.match(text):
         text = _SURROGATES.sub(_join_surrogates, text)
     return _LOADER(text)
 

@@ -40,11 +40,17 @@ _PASTED_HINT = (
 )
 
 
+def has_invisible_end(text: str) -> bool:
+    """Return whether a string begins or ends with whitespace or another character that a reader cannot see."""
+    ends = text[:1] + text[-1:]
+    return " " in ends or not is_visible(ends)
+
+
 def describe_pasting(name: str) -> str | None:
     """Return why a name or pattern looks as if it was pasted with its surroundings, or None if it does not."""
-    ends = name[:1] + name[-1:]
-    if " " in ends or not is_visible(ends):
+    if has_invisible_end(name):
         return "begins or ends with an invisible character"
+    ends = name[:1] + name[-1:]
     if len(name) > 1 and not ends.strip(_QUOTES) and any(quote in _CURLY_QUOTES for quote in ends):
         return "is enclosed in curly quotes"
     return None

@@ -13,6 +13,7 @@ import stat
 from collections.abc import Mapping
 from typing import Any
 
+from ..common.near_misses import has_invisible_end
 from .connection_service import read_parameters, start_connecting
 
 
@@ -32,7 +33,7 @@ def explain_password(message: str, parameters: Mapping[str, Any], passfile: str)
     subject = f"The password in {'login_password' if 'password' in parameters else source}"
     if password.endswith(("\n", "\r")):
         return f"{subject} ends in a line break, such as echo or a Windows editor adds. Store the secret without it."
-    if any(end.isspace() or not end.isprintable() for end in password[:1] + password[-1:]):
+    if has_invisible_end(password):
         return f"{subject} begins or ends with whitespace or an invisible character. Store the secret without it."
     return None
 

@@ -18,7 +18,9 @@ from ...common.privileges import SHARED_KINDS
 from ..acl import Acl
 from ..acl_lookup import list_shared_groups
 from ..changes import Change, Grant, GrantDefault, Revoke, RevokeDefault
-from ..snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
+from ..not_read import NOT_READ
+from ..objects import DatabaseRow, ObjectGroup, ObjectList, Schema
+from ..snapshot import Snapshot
 from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 from .defaults import predict_default_acls
 from .memberships import apply_membership_changes
@@ -83,7 +85,7 @@ class _AclPredictor:
             return tuple(group for group in self._project(groups) if group.schema is None or group.schema in schemas)
 
         uninspected = state.uninspected
-        if uninspected is not None:
+        if uninspected is not NOT_READ:
             uninspected = replace(uninspected, groups=project_remaining(uninspected.groups))
         return replace(
             state,

@@ -13,21 +13,16 @@ from dataclasses import dataclass, field, replace
 
 from ...catalog.built_in import add_initial_state
 from ...catalog.cluster import check_cluster, query_settings, read_cluster
+from ...catalog.columns import query_all_columns
+from ...catalog.default_acls import query_default_acls
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
-from ...catalog.objects import (
-    query_all_columns,
-    query_default_acls,
-    query_foreign_tables,
-    query_has_user_objects,
-    query_objects,
-    query_schemaless_objects,
-    query_schemaless_objects_with_acl,
-    query_triggers,
-)
+from ...catalog.objects import query_foreign_tables, query_has_user_objects, query_objects
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...catalog.row_sources import query_row_sources
+from ...catalog.schemaless import query_schemaless_objects, query_schemaless_objects_with_acl
+from ...catalog.triggers import query_triggers
 from ...common.driver import Connection
 from ...common.privileges import COVERS, NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together
@@ -35,6 +30,7 @@ from ...model.acl_lookup import merge_schemaless
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
+from ...model.not_read import NOT_READ
 from ...model.options import Options
 from ...model.policy import PGROLES, DefaultPrivilegeEntry, GrantEntry, Policy
 from ...model.records import Records
@@ -89,7 +85,7 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
     check_cluster(snapshot.server.system_identifier, options.guards.expected_system_identifier)
     if policy.complete:
         snapshot = add_initial_state(connection, snapshot)
-    elif has_schema_patterns(policy) or policy.assertions:
+    elif has_schema_patterns(policy):
         snapshot = add_extension_schemas(connection, snapshot)
     return snapshot
 
@@ -108,6 +104,9 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         databases = read_cluster(connection, wanted_databases).databases
         snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
 
+    if desired.assertions and snapshot.extension_schemas is NOT_READ:
+        snapshot = add_extension_schemas(connection, snapshot)
+
     scope = compute_scope(desired, snapshot.server.database)
     if desired.complete:
         desired, scope = extend_to_cluster(desired, scope, snapshot)
@@ -120,7 +119,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         query_all_columns(list_closed_columns(desired)),
         query_row_sources(needed=_grants_tables(desired), hides_columns=bool(desired.hiding_sources)),
         query_foreign_tables(needed=PGROLES in desired.formats.values()),
-        query_inheritance(needed=bool(scope.inspected or desired.assertions)),
+        query_inheritance(),
         query_objects(schemas),
         query_default_acls(),
         query_triggers(schemas),

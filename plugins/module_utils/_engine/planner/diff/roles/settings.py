@@ -14,9 +14,11 @@ from dataclasses import replace
 from ....common.findings import Finding
 from ....common.suggestions import Suggester
 from ....model.changes import SetConfig
+from ....model.not_read import require
 from ....model.policy import Config, DesiredRole, Policy
-from ....model.settings import Value, fold_name, is_custom, matches_stored_value
-from ....model.snapshot import Role, RoleRef, Snapshot
+from ....model.roles import Role, RoleRef
+from ....model.settings import Value, fold_name, is_custom, is_off, matches_stored_value
+from ....model.snapshot import Snapshot
 
 #: The values of pg_settings.context that allow ALTER ROLE ... SET.
 _ROLE_CONTEXTS = frozenset({"user", "superuser", "custom"})
@@ -26,7 +28,6 @@ _EMPTY_LISTS_SINCE = 19
 
 #: The first version in which standard_conforming_strings cannot be turned off.
 _STANDARD_STRINGS_SINCE = 19
-_FALSE_VALUES = ("off", "false", "no", "0")
 
 #: Parameters of a transaction or session. Setting them on a role has no effect, and PostgreSQL 16 and later refuse to
 #: reset them (GUC_NO_RESET in guc_tables.c).
@@ -53,6 +54,8 @@ def compare_settings(declared: DesiredRole, role: Role, snapshot: Snapshot) -> I
         for change in _compare_values(declared.config, role.config, role.ref, declared.source, snapshot):
             yield replace(change, omitted="config" in declared.omitted_keys)
 
+    if declared.database_config is None and not declared.config:
+        return
     omitted = "database_config" in declared.omitted_keys
     for change in _compare_values(
         declared.database_config or {}, role.database_config, role.ref, declared.source, snapshot
@@ -83,8 +86,8 @@ def _compare_values(
         spelling = name
         if name in stored_spellings:
             spelling = stored_spellings[name]
-        elif name in snapshot.settings:
-            spelling = snapshot.settings[name].name
+        elif name in require(snapshot.settings):
+            spelling = require(snapshot.settings)[name].name
         before = stored.get(spelling)
         if before is None or not matches_stored_value(name, before, value):
             yield SetConfig(role, spelling, value, before, source)
@@ -95,7 +98,7 @@ def _compare_values(
 
 def can_be_set(name: str, snapshot: Snapshot) -> bool:
     """Return whether a parameter, given by its case-folded name, can be set on a role. Custom parameters always can."""
-    setting = snapshot.settings.get(name)
+    setting = require(snapshot.settings).get(name)
     if setting is None:
         return is_custom(name)
     return setting.context in _ROLE_CONTEXTS and name not in _TRANSACTION_SETTINGS
@@ -147,7 +150,7 @@ def _check_name(name: str, snapshot: Snapshot) -> Finding | None:
     if name in _TRANSACTION_SETTINGS:
         message = f'parameter "{name}" applies to a transaction or session and cannot be set for a role'
         hint = "Remove it." if name == "seed" else f'Did you mean "default_{name}"?'
-    elif name in snapshot.settings:
+    elif name in require(snapshot.settings):
         message = f'parameter "{name}" applies to the server or a connection and cannot be set for a role'
         hint = "Set it in the server configuration."
     else:
@@ -157,7 +160,7 @@ def _check_name(name: str, snapshot: Snapshot) -> Finding | None:
 
 
 def _suggest_parameter(name: str, snapshot: Snapshot) -> str:
-    settable = [known for known, setting in snapshot.settings.items() if setting.context in _ROLE_CONTEXTS]
+    settable = [known for known, setting in require(snapshot.settings).items() if setting.context in _ROLE_CONTEXTS]
     suggestion = Suggester(settable).nearest(name)
     if suggestion:
         return f'Did you mean "{suggestion}"?'
@@ -168,11 +171,7 @@ def _check_value(name: str, value: Value, version: int) -> Finding | None:
     """Check for values that only some versions reject. The server validates all others."""
     if not value and version < _EMPTY_LISTS_SINCE:
         message = f'an empty "{name}" requires PostgreSQL {_EMPTY_LISTS_SINCE}, but the server is version {version}'
-    elif (
-        name == "standard_conforming_strings"
-        and version >= _STANDARD_STRINGS_SINCE
-        and value[0].lower() in _FALSE_VALUES
-    ):
+    elif name == "standard_conforming_strings" and version >= _STANDARD_STRINGS_SINCE and is_off(value[0]):
         message = f'parameter "{name}" cannot be turned off in PostgreSQL {version}'
     else:
         return None

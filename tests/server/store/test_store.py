@@ -199,6 +199,7 @@ def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
         ("DROP TRIGGER require_grant ON role_reconcile.entry_expiry", "missing or unexpected triggers"),
         ("DROP TABLE role_reconcile.entry_expiry", "entry_expiry is missing"),
         ("UPDATE role_reconcile.schema_version SET version = 2; DROP TABLE role_reconcile.entry_expiry", "Upgrade"),
+        ("UPDATE role_reconcile.schema_version SET version = 2", "Upgrade"),
     ],
 )
 def test_altered_store_is_refused(db: Database, change: str, message: str) -> None:

@@ -33,7 +33,7 @@ EXAMPLES = """
   pg_access.reconcile.pg_role_reconcile:
     login_db: shop
     manifest: access/shop.yml
-    passwords: "{{ dict(logins | zip(query('ansible.builtin.file', *paths))) }}"
+    passwords: "{{ dict(logins | zip(query('ansible.builtin.file', *paths), strict=true)) }}"
   vars:
     logins: "{{ query('pg_access.reconcile.password_logins', 'access/shop.yml') }}"
     paths: "{{ logins | map('regex_replace', '^', '/run/secrets/logins/') | list }}"

@@ -502,7 +502,7 @@ def test_hint_supplies_the_password_of_a_login_with_a_dot(db: Database, project:
     project.edit("access/cluster.yml", "roles:", "roles:\n  - {name: gina.k, login: true, managed_password: true}")
     assert not project.run("ansible-playbook site.yml --limit staging --check", **SECRETS)
     addition = re.findall(r"\| combine\(.*?\)}\)", " ".join(project.output.split()))[0]
-    project.edit("site.yml", "*secrets)))", f"*secrets))) {addition}")
+    project.edit("site.yml", "strict=true))", f"strict=true)) {addition}")
     project.edit("access/cluster.yml", "gina.k, login: true, managed_password: true", "gina.k, login: true")
     project.admin["ROLE_PASSWORD_GINA_K"] = "un-guess-able-4"
     project.follow_readme(3)

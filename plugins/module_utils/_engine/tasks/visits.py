@@ -12,7 +12,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -23,8 +23,6 @@ from ..db.journal import Journal
 from ..db.signals import Interrupted
 from ..store.store import Store
 from .failures import errors_as_failures
-from .manifest_run import ManifestRun
-from .task import Task
 
 #: How often the main thread looks for a signal and updates the progress report, in seconds.
 _POLL_INTERVAL = 0.05
@@ -43,7 +41,7 @@ class Visit(Generic[_Value]):
     Args:
         journal: The task's journal.
         store: The state store of the cluster part. The visits share its connection, one at a time.
-        run: The run of the database, on which ``DatabaseRun.follow`` must have been called.
+        connect: Connects to the database with a journal, and lets a store serve it, like ``DatabaseRun.visit``.
         function: Its ``Database`` is closed afterward, and has the visit's journal.
         writes: Whether the function commits. It must not resume signals after its commit.
 
@@ -56,15 +54,15 @@ class Visit(Generic[_Value]):
         self,
         journal: Journal,
         store: Store,
-        run: ManifestRun,
+        connect: Callable[[Store, Journal], AbstractContextManager[Database]],
         function: Callable[[Database, Store], _Value],
         *,
         writes: bool = False,
     ) -> None:
-        self.run = run
         self.journal = journal.fork()
         self.result: _Value | Failure | None = None
         self._store = store.share()
+        self._connect = connect
         self._function = function
         self._writes = writes
         self._has_begun = False
@@ -93,7 +91,7 @@ class Visit(Generic[_Value]):
         """Connect, set ``result``, call ``on_finished`` once, and disconnect."""
         self.result = None
         try:
-            with errors_as_failures(), self.run.visit(self._store, self.journal) as db:
+            with errors_as_failures(), self._connect(self._store, self.journal) as db:
                 self._canceler = db.connection.pgconn.get_cancel()
                 try:
                     self.journal.signals.resume()
@@ -119,24 +117,16 @@ class Visit(Generic[_Value]):
             Background(canceler.cancel)
 
 
-def read_databases(
-    task: Task,
-    leader: Database,
-    store: Store,
-    runs: Sequence[ManifestRun],
-    function: Callable[[ManifestRun, Database, Store], _Value],
-) -> list[_Value | Failure]:
-    """Call a function in the database of each run, and return the values or failures in the order of ``runs``.
+def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_Value | Failure]:
+    """Perform visits that write nothing, and return their values or failures in the same order.
 
-    The task's journal receives the findings and scripts of the calls in the same order. The function must not write to
-    the server or change its arguments. See ``Visit`` and ``run_visits`` for the other arguments.
+    The journal of ``leader`` receives their findings and scripts in that order too. See ``run_visits`` for details.
 
     Raises:
         Failure: The server is no longer reachable.
         Interrupted: A signal has arrived.
     """
-    journal = task.journal
-    visits = [Visit(journal, store, run, partial(function, run)) for run in runs]
+    journal = leader.journal
     try:
         run_visits(journal, leader, visits)
     finally:

@@ -77,6 +77,7 @@ class _Session:
         unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
         last_status: The status that the latest transaction found.
         others: The result of ``find_elsewhere``.
+        history: The result of ``read_history``, until the task writes to the store.
         waiting: The reads that wait for the lock, and that the next reading transaction answers together.
     """
 
@@ -87,6 +88,7 @@ class _Session:
         self.unavailable: StoreStatus | None = None
         self.last_status: StoreStatus | None = None
         self.others: OtherStores | None = None
+        self.history: list[tuple[Any, ...]] | None = None
         self.waiting: deque[_Request] = deque()
 
 
@@ -202,7 +204,7 @@ class Store:
             return self._session.others
 
     def read_history(self) -> list[tuple[Any, ...]]:
-        """Return the latest 10,000 temporary memberships, newest first.
+        """Return the latest 10,000 temporary memberships, newest first. The reports of a task share one read.
 
         Returns:
             Rows with the group, the member, the times of grant, expiry and revocation as UTC strings, the reason, the
@@ -211,11 +213,12 @@ class Store:
         Raises:
             Failure: The store is unusable.
         """
-        with self._transaction(writing=False) as (db, status):
-            _raise_problem(status.read_problem)
-            if not status.exists:
-                return []
-            return reads.read_history(db.connection)
+        history = self._session.history
+        if history is None:
+            with self._transaction(writing=False) as (db, status):
+                _raise_problem(status.read_problem)
+                history = self._session.history = reads.read_history(db.connection) if status.exists else []
+        return history
 
     def prepare(self, write: PendingWrite) -> None:
         """Create the store if planned, record new expiries, and invalidate the affected fingerprints.
@@ -270,6 +273,8 @@ class Store:
         if writing and self._managed.settings.check_mode:
             raise RuntimeError("check mode must not write to the state store")
         with self._session.lock:
+            if writing:
+                self._session.history = None
             # The server or a pooler may have closed an earlier connection while it was idle.
             is_new = False
             while not is_new:

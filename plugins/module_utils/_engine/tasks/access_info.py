@@ -12,7 +12,7 @@ import json
 import sys
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..catalog.databases import list_databases, list_undeclared, select_databases
 from ..common.escaping import escape_invisible
@@ -44,6 +44,14 @@ _MAX_SUMMARY_LENGTH = 50_000
 
 #: The maximum number of characters in ``privileges``, which leaves room for the other return values.
 _MAX_PRIVILEGES_SIZE = MAX_RESULT_SIZE - 2 * _MAX_SUMMARY_LENGTH
+
+
+class _DatabaseAccess(NamedTuple):
+    """A ``CurrentAccess`` without its snapshot, which would take too much memory to keep for each database."""
+
+    privileges: Sequence[Explanation]
+    omitted: int
+    tables: Sequence[str]
 
 
 class AccessInfoTask(Task):
@@ -97,23 +105,25 @@ class AccessInfoTask(Task):
         cluster = read_current_access(
             db, store, policy, identity.clock, roles, None if tables is None else (), is_wanted=_is_shared
         )
+        policies = {name: manifest.for_database(name) for name in names if name in listed}
+
+        def read(other: Database, store: Store) -> _DatabaseAccess:
+            policy = policies[other.address.database]
+            access = read_current_access(
+                other, store, policy, identity.clock, roles, tables, missing_ok=True, is_wanted=_is_local
+            )
+            return _DatabaseAccess(access.privileges, access.omitted, access.tables)
+
+        results = visit_read_only(db, store, identity, [listed[name] for name in policies], read)
         shared = list(cluster.privileges)
         unlisted = cluster.omitted
         explanations: dict[str, Sequence[Explanation]] = {identity.database: []}
         found: set[str] = set()
         problems = []
         for name in names:
-            try:
-                if name not in listed:
-                    raise Failure("object_missing", f'database "{name}" does not exist')
-                policy = manifest.for_database(name)
-                with visit_read_only(db, store, identity, listed[name]) as other:
-                    access = read_current_access(
-                        other, store, policy, identity.clock, roles, tables, missing_ok=True, is_wanted=_is_local
-                    )
-            except Failure as failure:
-                self.journal.signals.resume()  # Raises if the failure came from a signal.
-                problems.append(replace(failure.to_problem(), object=name))
+            access = results.get(name, Failure("object_missing", f'database "{name}" does not exist'))
+            if isinstance(access, Failure):
+                problems.append(replace(access.to_problem(), object=name))
                 continue
             found.update(access.tables)
             explanations[name] = [each for each in access.privileges if _is_local(each.held.kind)]

@@ -106,15 +106,21 @@ class ExportTask(Task):
         cluster = select_cluster_part(exported)
         roles = [role["name"] for role in cluster.manifest.get("roles", ())]
         check_names([listed[name] for name in (identity.database, *names)], roles)
+
+        def export(other: Database, store: Store) -> tuple[Collection[str], ExportedManifest, bool]:
+            own, manifest, covered = self._export(other, store, replace(selection, database_owner=True), names)
+            return _list_schemas(own), manifest, covered
+
         whole = {}
         schemas: set[str] = set()
         incomplete = []
-        for name in names:
-            with visit_read_only(db, store, identity, listed[name]) as other:
-                own, whole[name], covered = self._export(other, store, replace(selection, database_owner=True), names)
+        for name, result in visit_read_only(db, store, identity, [listed[name] for name in names], export).items():
+            if isinstance(result, Failure):
+                raise result
+            own_schemas, whole[name], covered = result
+            schemas.update(own_schemas)
             if selection.complete and not covered:
                 incomplete.append(name)
-            schemas.update(_list_schemas(own))
         _check_patterns(db, snapshot, selection, schemas)
         if incomplete:
             message = (
@@ -150,7 +156,7 @@ class ExportTask(Task):
             _check_readable(records.status)
             snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)
             redactor.allow(lambda: list_names(snapshot))
-            self.journal.activity.phase = "export"
+            db.journal.activity.phase = "export"
             omitted = [settings for settings in extras.database_settings if settings.database not in databases]
             extras = replace(extras, database_settings=omitted)
             # Only a bug can make this manifest differ from the catalog, whereas its expiries can be overdue.

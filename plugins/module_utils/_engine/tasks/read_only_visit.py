@@ -4,41 +4,62 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read another database of the cluster, for a task that changes nothing there."""
+"""Read the other databases of the cluster, for a task that changes nothing there."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
+from typing import TypeVar
 
 from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
+from ..db.journal import Journal
 from ..model.server import Identity
 from ..store.store import Store
+from .visits import Visit, read_databases
+
+_Value = TypeVar("_Value")
+
+
+def visit_read_only(
+    db: Database,
+    store: Store,
+    cluster: Identity,
+    databases: Sequence[ListedDatabase],
+    function: Callable[[Database, Store], _Value],
+) -> dict[str, _Value | Failure]:
+    """Call a function in several databases of the same cluster as ``db``, concurrently.
+
+    Returns:
+        Its value for each database, in the given order, or a failure whose message names the database.
+
+    Raises:
+        Failure: The server is no longer reachable.
+    """
+    visits = [Visit(db.journal, store, partial(_connect, db, cluster, each), function) for each in databases]
+    return {each.name: result for each, result in zip(databases, read_databases(db, visits))}
 
 
 @contextmanager
-def visit_read_only(db: Database, store: Store, cluster: Identity, database: ListedDatabase) -> Iterator[Database]:
-    """Connect to a database of the same cluster as ``db``, and use the open state store for it.
-
-    Raises:
-        Failure: The connection leads elsewhere, or it or the block failed. The message names the database.
-    """
+def _connect(
+    leader: Database, cluster: Identity, database: ListedDatabase, store: Store, journal: Journal
+) -> Iterator[Database]:
     expected = cluster._replace(database=database.name, database_oid=database.oid)
-    db.journal.enter_database(database.name, "inspect")
+    journal.enter_database(database.name, "inspect")
+    view = replace(leader, journal=journal, address=leader.address.with_database(database.name))
     try:
-        with db.connect_to(database.name) as connected, store.serving(connected, expected):
-            reached = read_identity(connected)
+        with view.connect_to(database.name) as db, store.serving(db, expected):
+            reached = read_identity(db)
             check_destination(reached.system_identifier, reached.database_oid, expected)
             try:
-                yield replace(connected, address=db.address.with_database(database.name))
+                yield db
             except Failure as failure:
-                raise name_read_blockers(failure, connected) from None
+                raise name_read_blockers(failure, db) from None
     except Failure as failure:
         raise failure.in_database(database.name) from None
-    finally:
-        db.journal.enter_database(cluster.database, "inspect")

@@ -15,7 +15,7 @@ from typing import Any
 from ..catalog.cluster import read_cluster
 from ..catalog.databases import list_databases, select_databases
 from ..common.durations import parse_duration
-from ..common.failure import MAX_RESULT_SIZE, as_failure
+from ..common.failure import MAX_RESULT_SIZE, Failure, as_failure
 from ..common.findings import Finding
 from ..db.database import Database
 from ..model.changes import Plan
@@ -140,11 +140,18 @@ class TemporaryAccessTask(WritingTask):
         closed = [name for name in affected if name in listed and not listed[name].accepts_connections]
         db.report(*warn_about_closed_databases(self.params["group"], closed))
         affected = [name for name in affected if name not in closed]
+        policies = {name: manifest.combine(name) for name in sorted(set(affected).intersection(managed))}
+
+        def assess(other: Database, _store: Store) -> DatabaseResult:
+            outcome = assess_gained_access(other, policies[other.address.database], preview.plan.changes)
+            return DatabaseResult(other, [outcome], (), diff=False)
+
         gains = {}
-        for name in sorted(set(affected).intersection(managed)):
-            with visit_read_only(db, store, run.get_identity(), listed[name]) as other:
-                outcome = assess_gained_access(other, manifest.combine(name), preview.plan.changes)
-                gains[name] = DatabaseResult(other, [outcome], (), diff=False)
+        databases = [listed[name] for name in policies]
+        for name, result in visit_read_only(db, store, run.get_identity(), databases, assess).items():
+            if isinstance(result, Failure):
+                raise result
+            gains[name] = result
         db.report(*warn_about_unseen_databases(self.params["group"], [name for name in affected if name not in gains]))
 
         cluster = self._render(db, run, self._grant(db, store, run, goal))

@@ -8,17 +8,15 @@
 
 from __future__ import annotations
 
-import time
-from collections import deque
 from collections.abc import Sequence
-from contextlib import suppress
 
 from ..catalog.databases import list_connectable, list_searchable
+from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.findings import Finding, join_names
 from ..common.privileges import STORE_SCHEMA
-from ..db.background import MAX_VISITS, SLOT_DELAY, Background
 from ..db.database import Database
+from ..db.each_database import read_in_each
 from ..db.queries import Rows, fetch
 from ..model.records import StoreStatus
 from .schema import VERSION_TABLE
@@ -81,34 +79,13 @@ class OtherStores:
 
 
 def _read_owners(db: Database, names: Sequence[str]) -> dict[str, Rows]:
-    """Return the rows of ``_OWNER`` for each database that can be read.
+    """Return the rows of ``_OWNER`` for each database that can be read."""
 
-    A thread stops at its first failure, which a connection limit may have caused. The rest is then read in order.
-    """
-    owners = {}
+    def read_owner(connection: Connection) -> Rows:
+        return fetch(connection, [(_OWNER, ())])[0]
+
+    # A pooler may have only one connection to the connected database.
     own = db.connection.info.dbname
-    if own in names:
-        # A pooler may have only one connection to it.
-        (owners[own],) = fetch(db.connection, [(_OWNER, ())])
-
-    def look_in(name: str) -> bool:
-        with suppress(Failure), db.connect_to(name) as other, other.read_only():
-            (owners[name],) = fetch(other.connection, [(_OWNER, ())])
-        return name in owners
-
-    def work() -> None:
-        with suppress(IndexError):
-            while db.journal.signals.failure is None and look_in(waiting.popleft()):
-                pass
-
-    waiting = deque(name for name in names if name != own)
-    if len(waiting) > 1:
-        for thread in [Background(work) for _number in range(min(MAX_VISITS, len(waiting)))]:
-            thread.result()
-        if len(owners) < len(names):
-            time.sleep(SLOT_DELAY)
-    for name in names:
-        db.journal.signals.resume()
-        if name not in owners and not look_in(name):
-            db.journal.signals.resume()  # Raises if the failure came from a signal.
-    return owners
+    owners = {own: read_owner(db.connection)} if own in names else {}
+    results = read_in_each(db, [name for name in names if name != own], read_owner)
+    return owners | {name: rows for name, rows in results.items() if not isinstance(rows, Failure)}

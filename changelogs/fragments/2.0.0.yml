@@ -136,8 +136,8 @@ breaking_changes:
   - >-
     Passwords - an apply whose plan is refused, stops at a guard or names a missing object still sets the changed
     passwords of existing logins, and then fails. Check mode announces that with the warning ``rotation_proceeds``. If a
-    new password must wait for another change, apply that change before you change the secret. If clusters share login
-    names, set ``expected_system_identifier``, because a plan digest for another cluster no longer prevents a rotation.
+    new password must wait for another change, apply that change before you change the secret. A stale digest
+    permits the rotation only if you set ``expected_system_identifier``.
     Such a task is ``changed``, and its ``error_code`` is ``partially_applied`` unless it is ``unsafe_plan`` or
     ``plan_too_large``. A playbook that tests for another code, such as ``not_approved``, must look in
     ``findings[].code``.

@@ -200,6 +200,26 @@ def test_plan_for_another_cluster_rules_out_a_rotation(shop: Shop) -> None:
 
 
 @BOTH
+@pytest.mark.parametrize("option", ["plan", "pg_access_approve"])
+def test_digest_permits_a_rotation_only_if_it_identifies_the_cluster(shop: Shop, option: str) -> None:
+    def approve(digest: str) -> dict[str, Any]:
+        return {option: digest if option == "plan" else [digest]}
+
+    guarded = {"name": "bi"}
+    foreign = approve("sha256:" + "0" * 64)
+    result = shop.run(guarded, **foreign)
+    assert (result.failed, result.changed) == (True, False), result
+    assert "expected_system_identifier" in result.find_findings("rotation_delayed")[0]["message"]
+    assert shop.db.logs_in("app", OLD)
+
+    check = shop.run(guarded, check=True)
+    identified = shop.run(guarded, expected_system_identifier=check["server"]["system_identifier"], **foreign)
+    assert (identified.failed, identified.sql) == (True, ROTATION), identified
+    matching = shop.run(guarded, passwords={"app": OLD}, **approve(check.plan_digest))
+    assert matching.failed == (option == "plan") and shop.db.logs_in("app", OLD), matching
+
+
+@BOTH
 def test_invalid_manifest_rules_out_a_rotation(shop: Shop) -> None:
     """Only the server finds these errors."""
     shop.assert_waits("manifest_invalid", {**APP, "config": {"work_mem": "plenty"}})

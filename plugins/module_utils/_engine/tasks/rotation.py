@@ -19,11 +19,11 @@ from ..db.database import Database
 from ..db.journal import Journal
 from ..model.changes import select_sent_passwords
 from ..model.options import Mode, Options
-from ..model.server import Identity
 from ..output.outcome import Outcome
 from ..reconcile.expire import without_approval
 from ..reconcile.retries import reconcile_with_retries
 from ..reconcile.rotate import RotatePasswords
+from ..reconcile.validate.approval import matches_any
 from ..store.store import Store
 from .database_run import assume_committed
 from .manifest_run import ManifestRun
@@ -80,7 +80,7 @@ class Rotation:
                 options = run.complete_options(db, self._name)
                 # A check that has made a plan replaces the saved ones.
                 if run.main is None:
-                    _check_saved_cluster(options, run.get_identity())
+                    _check_approved_cluster(run, options)
                 outcome = self._attempt(db, store, options)
                 if outcome.changed and options.mode.is_check_mode:
                     _announce(db, outcome)
@@ -125,12 +125,27 @@ class Rotation:
             self._journal.findings.append(Finding.warning("rotation_delayed", message))
 
 
-def _check_saved_cluster(options: Options, identity: Identity) -> None:
-    """Raise Failure if every saved plan is for another cluster, which suggests that the passwords are too."""
-    saved = {str(plan.get("system_identifier") or "") for plan in options.guards.saved_plans or ()}
-    if saved and identity.system_identifier and saved.isdisjoint({"", identity.system_identifier}):
+def _check_approved_cluster(run: ManifestRun, options: Options) -> None:
+    """Raise Failure if the task's approvals may all be for another cluster, because its passwords would be too."""
+    guards = options.guards
+    approvals = (*(guards.saved_plans or ()), *guards.guard_approvals)
+    # Connecting has verified the expected identifier.
+    if not approvals or guards.expected_system_identifier is not None:
+        return
+    # A digest covers the system identifier, but does not reveal it.
+    if run.planned is not None and matches_any(run.planned, approvals, options.planning.policy):
+        return
+    saved = {str(plan["system_identifier"] or "") for plan in approvals if "system_identifier" in plan}
+    identifier = run.get_identity().system_identifier
+    if not saved:
+        message = "the approved digest is not that of this plan, so it may be for another cluster"
+        hint = "If the cluster is the right one, set expected_system_identifier, or approve its current plan."
+    elif identifier and saved.isdisjoint({"", identifier}):
+        message = "the saved plan is for another cluster"
         hint = "Check login_host. If the cluster is the right one, run with --check to save a plan for it."
-        raise as_failure([Finding(message="the saved plan is for another cluster", hint=hint, code="wrong_cluster")])
+    else:
+        return
+    raise as_failure([Finding(message=message, hint=hint, code="wrong_cluster")])
 
 
 def _announce(db: Database, outcome: Outcome) -> None:

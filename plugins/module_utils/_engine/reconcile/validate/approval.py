@@ -45,7 +45,7 @@ def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
         return []
     if not approved:
         problem = _describe_missing_plan(outcome)
-    elif _matches_any(outcome, approved, options.planning.policy):
+    elif matches_any(outcome, approved, options.planning.policy):
         return []
     else:
         problem = _describe_stale_plan(outcome, approved)
@@ -69,7 +69,7 @@ def approves_guards(outcome: Outcome, options: Options) -> bool:
     if guards.in_workflow:
         # There, a plan counts as saved only once a person has approved it.
         return guards.requires_approval
-    return bool(guards.guard_approvals) and _matches_any(outcome, guards.guard_approvals, options.planning.policy)
+    return bool(guards.guard_approvals) and matches_any(outcome, guards.guard_approvals, options.planning.policy)
 
 
 def has_changes_to_approve(outcome: Outcome) -> bool:
@@ -137,7 +137,8 @@ def _choose_saved_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) 
     return (same_cluster or approved)[0]
 
 
-def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy: PolicyOptions) -> bool:
+def matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy: PolicyOptions) -> bool:
+    """Return whether one of these saved plans has the digest of this plan."""
     # The plans of several databases can each include creating the store, which only the first apply then does.
     store = outcome.records.status
     planned = outcome.plan.state_changes

@@ -46,13 +46,10 @@ def is_recorded(db: Database) -> bool:
     )
 
 
-@pytest.mark.parametrize("setting", [TRACK_ALL, "log_parser_stats = on", "log_min_messages = debug5", "no PL/pgSQL"])
+@pytest.mark.parametrize("setting", [TRACK_ALL, "log_parser_stats = on", "log_min_messages = debug5"])
 def test_recorded_verifier_is_refused_until_the_grant(db: Database, setting: str) -> None:
     admin = {**db.create_admin(), **KEY}
-    if "=" in setting:
-        configure(db, setting)
-    else:
-        db.sql("DROP EXTENSION plpgsql")
+    configure(db, setting)
     refused = db.fails(MANIFEST, "insufficient_privilege", "would record the password verifier", **admin)
     assert not db.reconcile({"roles": [{"name": "without_password"}]}, **admin).failed
 
@@ -62,6 +59,24 @@ def test_recorded_verifier_is_refused_until_the_grant(db: Database, setting: str
     assert is_recorded(db) or "debug" in setting
 
     assert "GRANT SET ON PARAMETER" in refused.suggested_sql
+    paste(db, refused)
+    assert db.reconcile(declare_password("another-password-for-it"), **admin).changed
+    assert not is_recorded(db)
+
+
+@pytest.mark.parametrize("removal", ["DROP EXTENSION plpgsql", "REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC"])
+def test_password_is_refused_without_plpgsql(db: Database, removal: str) -> None:
+    admin = {**db.create_admin(), **KEY}
+    db.sql(removal, "GRANT SET ON PARAMETER pg_stat_statements.track TO adm")
+    configure(db, "log_statement = ddl")
+    refused = db.fails(MANIFEST, "insufficient_privilege", "cannot use PL/pgSQL", **admin)
+    cleartext = declare_password("a-cleartext-password", password_encryption="server")
+    assert "cannot use PL/pgSQL" in db.reconcile(cleartext, allow_verifier_logging=True, **admin).msg
+    assert "a-cleartext-password" not in db.server.log
+
+    assert db.reconcile(MANIFEST, allow_verifier_logging=True, **admin).find_findings("verifiers_logged")
+    assert is_recorded(db)
+
     paste(db, refused)
     assert db.reconcile(declare_password("another-password-for-it"), **admin).changed
     assert not is_recorded(db)
@@ -86,7 +101,7 @@ def test_settings_that_record_no_verifier_are_accepted(db: Database, settings: t
 def test_superuser_turns_the_tracking_off(db: Database) -> None:
     configure(db, TRACK_ALL)
     db.sql("DROP EXTENSION plpgsql")
-    assert db.reconcile(MANIFEST, **KEY).changed
+    assert db.reconcile(MANIFEST, allow_verifier_logging=True, **KEY).changed
     assert not is_recorded(db)
 
 
@@ -97,7 +112,7 @@ def test_reviewer_sees_the_settings_of_the_admin_login(db: Database) -> None:
 
     def would_fail() -> bool:
         planned = db.reconcile(manifest, check=True, login_user="reviewer", plan_for="adm")
-        return "would record the password verifier" in "".join(planned.warnings)
+        return "record the password verifier of" in "".join(planned.warnings)
 
     db.sql(f"ALTER ROLE adm SET {TRACK_ALL}")
     assert would_fail()
@@ -105,4 +120,8 @@ def test_reviewer_sees_the_settings_of_the_admin_login(db: Database) -> None:
     db.sql("ALTER ROLE adm SET pg_stat_statements.track = 'top'")
     assert not would_fail()
     db.sql("ALTER ROLE adm RESET ALL; GRANT SET ON PARAMETER pg_stat_statements.track TO adm")
+    assert not would_fail()
+    db.sql("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC; GRANT USAGE ON LANGUAGE plpgsql TO reviewer")
+    assert would_fail()
+    db.sql("REVOKE USAGE ON LANGUAGE plpgsql FROM reviewer; GRANT USAGE ON LANGUAGE plpgsql TO adm")
     assert not would_fail()

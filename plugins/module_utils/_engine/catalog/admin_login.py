@@ -19,7 +19,7 @@ from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ..common.remedies import Remedy
-from ..db.queries import fetch, select_nested_logs
+from ..db.queries import HAS_PLPGSQL, fetch, select_nested_logs
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
 from ..model.settings import parse_self_grant
@@ -52,9 +52,10 @@ _SETTING = """coalesce((
 ), current_setting({0}, true))"""
 
 _LOGS = f"""
-SELECT name FROM (VALUES (%s::oid, %s::oid)) AS admin (login, role),
-                 LATERAL ({select_nested_logs("admin.role", _SETTING)}) AS logs
-WHERE NOT has_parameter_privilege(admin.role, name, 'SET')
+SELECT {HAS_PLPGSQL.format(role="admin.role")},
+       ARRAY(SELECT name FROM ({select_nested_logs("admin.role", _SETTING)}) AS logs
+             WHERE NOT has_parameter_privilege(admin.role, name, 'SET'))
+FROM (VALUES (%s::oid, %s::oid)) AS admin (login, role)
 """
 
 # Connection limits do not apply to superusers.
@@ -102,7 +103,7 @@ def _replace_reviewer(connection: Connection, snapshot: Snapshot, admin: AdminLo
         hint = "Check plan_for and session_role."
         raise as_failure([Finding(path="session_role", message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)])
 
-    rows, logs = fetch(connection, [(_SELF_GRANT, (login,)), (_LOGS, (login, current_user))])
+    rows, ((sealing, logs),) = fetch(connection, [(_SELF_GRANT, (login,)), (_LOGS, (login, current_user))])
     server = replace(
         snapshot.server,
         session_user=login,
@@ -110,7 +111,7 @@ def _replace_reviewer(connection: Connection, snapshot: Snapshot, admin: AdminLo
         self_grant=parse_self_grant(rows[0][0]),
         reviewer=snapshot.ref(snapshot.server.session_user).name,
     )
-    return replace(snapshot, server=server, passwords=replace(snapshot.passwords, logs=tuple(name for (name,) in logs)))
+    return replace(snapshot, server=server, passwords=replace(snapshot.passwords, sealing=sealing, logs=tuple(logs)))
 
 
 def _find_role(snapshot: Snapshot, name: str, option: str) -> int:

@@ -132,6 +132,21 @@ def test_plan_predicts_the_refusal(shop: Shop, name: str) -> None:
     assert shop.apply(case.repaired) == []
 
 
+def test_plan_predicts_that_a_request_would_open_the_rows_of_a_view(shop: Shop) -> None:
+    shop.db.sql(
+        """CREATE ROLE pat LOGIN; ALTER TABLE s.orders ENABLE ROW LEVEL SECURITY; GRANT SELECT ON s.orders TO pat;
+        CREATE POLICY unfiltered ON s.orders TO fixer USING (true);
+        CREATE VIEW s.report AS TABLE s.orders; ALTER VIEW s.report OWNER TO pat; GRANT SELECT ON s.report TO team"""
+    )
+    (warning,) = shop.apply(declare())
+    (problem,) = shop.request(declare()).problems
+    assert warning["objects"] == problem["objects"] == ["s.report"] and warning["hint"] == problem["hint"]
+
+    shop.db.sql("ALTER VIEW s.report OWNER TO team")
+    assert shop.apply(declare()) == []
+    assert shop.request(declare()).changed
+
+
 @pytest.mark.each_version
 def test_new_group_is_checked_by_the_rules_of_its_version(shop: Shop) -> None:
     shop.db.sql("DROP ROLE fixer")

@@ -117,6 +117,31 @@ def test_rename_fails_at_its_entry_instead_of_revoking(shop: Shop, case: str) ->
     assert problem["object"].removeprefix("s.") in lines[problem["line"] - 1]
 
 
+@pytest.mark.parametrize("key", ["id int PRIMARY KEY", "id serial"])
+def test_view_with_the_old_name_does_not_hide_a_rename(shop: Shop, key: str) -> None:
+    shop.export(f"CREATE TABLE s.orders ({key}); GRANT SELECT ON s.orders TO bi")
+    result = shop.apply_after(RENAME, "CREATE VIEW s.orders AS TABLE s.purchases")
+    assert result.error_code == "unsafe_plan" and "s.purchases" in result.msg, result
+    assert shop.list_readable() == {"purchases"}
+
+    exported = shop.file.read_text(encoding="utf-8")
+    shop.file.write_text(exported.replace("name: orders", "name: [orders, purchases]"), encoding="utf-8")
+    assert not shop.apply_after().failed
+    assert shop.list_readable() == {"purchases"}
+
+
+def test_view_with_the_old_name_does_not_hide_the_loss_of_a_sequence(shop: Shop) -> None:
+    shop.export(INSERTER)
+    result = shop.apply_after(RENAME, "CREATE VIEW s.orders AS TABLE s.purchases")
+    assert result.error_code == "unsafe_plan" and "renamed from s.orders" in result.msg, result
+
+
+def test_table_behind_an_unrelated_view_loses_its_undeclared_privilege(shop: Shop) -> None:
+    shop.export(ORDERS, "CREATE VIEW s.recent AS TABLE s.orders; GRANT SELECT ON s.recent TO bi")
+    assert not shop.apply_after("GRANT SELECT ON s.orders TO bi").failed
+    assert shop.list_readable() == set()
+
+
 def test_renamed_schema_keeps_the_privileges_that_a_complete_manifest_lists(shop: Shop) -> None:
     exported = shop.export(ORDERS, "GRANT SELECT ON s.orders TO bi").manifest
     shop.migrate("ALTER SCHEMA s RENAME TO trade")

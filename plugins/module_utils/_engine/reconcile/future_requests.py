@@ -19,12 +19,14 @@ from dataclasses import replace
 from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
 from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
+from ..catalog.code_use import query_secured_sources
 from ..catalog.object_links import read_object_links
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, PREREQUISITES, WARNING, Finding, join_names
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
 from ..db.database import Database
+from ..db.queries import read
 from ..model.changes import AddMember, Change
 from ..model.memberships import Memberships, omit_creator_rows
 from ..model.policy import TemporaryAccessPolicy
@@ -35,11 +37,13 @@ from ..planner.checks.permissions.authority import Authority
 from ..planner.checks.permissions.hints import list_problems
 from ..planner.checks.permissions.memberships import authorize_members
 from ..planner.diff.roles.memberships import is_eligible
+from .inspect.all_objects import add_unmanaged_objects
 from .inspect.group_holdings import predict_holdings
 from .proposal import Proposal
 from .temporary_access import (
     LOCKOUT_HINT,
     check_admin_login,
+    check_member_views,
     find_databases,
     plan_memberships,
     read_privileges_in,
@@ -60,7 +64,7 @@ def warn_about_future_requests(
     Args:
         db: The database, in the transaction that made the plan.
         proposal: The plan, or one part of it.
-        access: The access before and after the plan. It can be None if there are no assertions.
+        access: The access before and after the plan. It can be None if the plan is empty and there are no assertions.
         creations: The creation of the database, if the plan includes that.
         covered: The databases that this transaction's task plans. For a database's part, only that one.
     """
@@ -166,6 +170,7 @@ class _FutureRequests:
         joined = predict(state, additions)
         yield from warn_about_connect(group, members, joined, find_databases(self._db, state, used))
         yield from self._check_assertions(additions)
+        yield from self._check_view_rows(additions)
         if self._part.has_roles:
             yield from self._check_admin_login(additions)
             for lockout in find_authentication_guards(compare_authentication(self._db.connection, state, joined)):
@@ -207,6 +212,22 @@ class _FutureRequests:
                 first, *_others = violation.split(NAMES_PER_MESSAGE)
                 message = f"{first.message} ({violation.assertion.source})"
                 yield Finding(message=message, hint=hint, roles=violation.roles, objects=violation.objects)
+
+    def _check_view_rows(self, additions: Sequence[AddMember]) -> list[Finding]:
+        """Return the guard for the views of eligible logins. All objects are read only if such a view exists."""
+        connection, inspection = self._db.connection, self._proposal.inspection
+        members = [change.member.oid for change in additions if change.member.oid > 0]
+        if not (members and self._part.has_local_objects):
+            return []
+        sources = read(connection, query_secured_sources(members))
+        if not sources:
+            return []
+        if self._access is not None:
+            state = self._access.after.state
+        else:
+            snapshot = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
+            state = predict(snapshot, inspection.assumed)
+        return check_member_views(PlannedAccess(state, additions), sources)
 
     def _check_admin_login(self, additions: Sequence[AddMember]) -> list[Finding]:
         """Return the privileges that the admin login lacks. A read-only login without ``plan_for`` is not the one."""

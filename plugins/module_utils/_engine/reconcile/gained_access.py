@@ -14,12 +14,14 @@ from dataclasses import replace
 from ..access.planned import PlannedAccess
 from ..analysis.assertions.findings import check_assertions
 from ..analysis.impact.impact import RoleMarks, assess_impact
+from ..catalog.code_use import query_secured_sources
 from ..catalog.dependencies import read_databases_using
 from ..catalog.object_links import read_object_links
 from ..common.failure import as_failure
 from ..common.findings import WARNING
 from ..common.privileges import is_predefined
 from ..db.database import Database
+from ..db.queries import read
 from ..model.changes import Change, Plan
 from ..model.desired_state import DesiredState
 from ..model.memberships import Memberships
@@ -32,6 +34,7 @@ from ..output.server import list_names
 from ..planner.diff.expiries import expire_assertions
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.objects import inspect_objects, read_roles
+from .temporary_access import check_member_views
 from .validate.assessment import select_for_part
 
 
@@ -53,7 +56,8 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
     """Return an outcome without statements, with the access that new memberships give in the connected database.
 
     Raises:
-        Failure: The catalogs could not be read, or the memberships would violate one of the manifest's assertions.
+        Failure: The catalogs could not be read, or the memberships would violate one of the manifest's assertions
+            or change the rows of a view.
     """
     connection = db.connection
     options = Options()
@@ -66,6 +70,9 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
         snapshot = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, changes)
         db.journal.redactor.allow(lambda: list_names(snapshot))
         access = PlannedAccess(snapshot, (), changes)
+        sources = read(connection, query_secured_sources()) if access.after.code_use.row_security else []
+        if guards := check_member_views(access, sources):
+            raise as_failure(guards)
         if desired.assertions:
             findings = check_assertions(desired, access, read_object_links(connection))
             if findings.problems:

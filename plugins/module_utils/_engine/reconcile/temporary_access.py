@@ -12,11 +12,14 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+from ..access.planned import PlannedAccess
 from ..analysis.guards.access_loss import AccessLossGuard
+from ..analysis.guards.row_security import find_row_security_guards
 from ..analysis.impact.impact import RoleMarks
 from ..analysis.warnings.temporary_access import find_used_databases, warn_about_connect
 from ..catalog import temporary_access as catalog
 from ..catalog.cluster import read_databases
+from ..catalog.code_use import query_secured_sources
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
@@ -49,6 +52,12 @@ _SERIES_GAP = timedelta(hours=1)
 
 #: The hint for a request that would change how its member authenticates.
 LOCKOUT_HINT = "Use a group that pg_hba.conf does not treat differently."
+
+
+def check_member_views(access: PlannedAccess, sources: Sequence[tuple[int, int]]) -> list[Finding]:
+    """Like ``find_row_security_guards``, but for a request, which cannot be approved despite a guard."""
+    hint = "A view applies row security as its owner. Transfer these views to a role that is not eligible."
+    return [replace(guard, hint=hint) for guard in find_row_security_guards(access, sources)]
 
 
 class GrantTemporaryAccess(Goal):
@@ -105,6 +114,9 @@ class GrantTemporaryAccess(Goal):
     def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
         # No request is approved despite a guard.
         return super().check_losses(losses, [replace(lockout, hint=LOCKOUT_HINT) for lockout in lockouts])
+
+    def check_view_rows(self, db: Database, access: PlannedAccess) -> list[Finding]:
+        return check_member_views(access, read(db.connection, query_secured_sources()))
 
     def _is_satisfied(self, records: Records, now: datetime) -> bool:
         """Return whether an existing membership satisfies the request. One that is due for revocation does not."""

@@ -41,6 +41,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import (
     cluster_result,
     new_database,
+    read_only_visit,
     results,
     visits,
 )
@@ -229,6 +230,18 @@ def execute_before_creation(conninfo: str, statements: str) -> None:
 
 def exit_before_commit(exit_code: int) -> None:
     _replace(commit_plan, "commit", lambda *_args, **_kwargs: os._exit(exit_code))
+
+
+def gather_visits(count: int) -> None:
+    """Fail the task unless it reads ``count`` databases at the same time."""
+    barrier = threading.Barrier(count, timeout=60)
+    read_identity = read_only_visit.read_identity
+
+    def gather_and_read(db: Any) -> Any:
+        barrier.wait()
+        return read_identity(db)
+
+    _replace(read_only_visit, "read_identity", gather_and_read)
 
 
 def gather_store_reads(count: int) -> None:

@@ -16,7 +16,12 @@ import pytest
 from psycopg import Connection
 
 from tests.support import patches
-from tests.support.harness import Background, Database
+from tests.support.harness import (
+    Background,
+    Database,
+    module_environment,
+    parse,
+)
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import SOON, wait_until
 from tests.support.summaries import grant
@@ -116,6 +121,24 @@ def test_connection_limit_only_slows_an_apply_down(tenants: Tenants) -> None:
     result = tenants.run(READER)
     assert not result.failed, result
     assert tenants.select(CAN_READ) == tenants.names
+
+
+@pytest.mark.parametrize("module", ["pg_access_info", "pg_role_export"])
+def test_other_modules_read_concurrently_and_within_a_connection_limit(tenants: Tenants, module: str) -> None:
+    db = tenants.db
+    tenants.converge(READER)
+    manifest, databases = (READER, {"t_*": TENANT}) if module == "pg_access_info" else (None, ["t_*"])
+    arguments = db.build_task_arguments(module, manifest, databases=databases, login_db=None, **tenants.admin)
+    run = partial(db.runner.run_forked, arguments, module_environment(), module, 90)
+    expected = parse(*run(partial(patches.gather_visits, 3)))
+    assert not expected.failed, expected
+
+    db.sql("ALTER ROLE adm CONNECTION LIMIT 3")
+    wait_until(lambda: db.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'adm'") == 0)
+    result = parse(*run())
+    assert not result.failed, result
+    key = "privileges" if module == "pg_access_info" else "databases"
+    assert result[key] == expected[key] and "t_c" in str(result[key])
 
 
 def test_databases_that_write_to_the_store_are_applied_in_order(tenants: Tenants) -> None:

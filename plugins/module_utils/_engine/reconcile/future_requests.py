@@ -20,7 +20,6 @@ from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
 from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
 from ..catalog.object_links import read_object_links
-from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, PREREQUISITES, WARNING, Finding, join_names
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
@@ -132,13 +131,9 @@ class _FutureRequests:
 
         privileges = [held for held in self._holdings.privileges if self._is_checked_here(_locate(held))]
         self._others = [each for each in self._holdings.databases if each.name and self._is_checked_here(each.name)]
-        self._failures: dict[str, Failure] = {}
-        for name in sorted({each.name for each in self._others if each.accepts_connections and each.role in roles}):
-            try:
-                privileges += read_privileges_in(db, name, sorted(oid for oid in roles if oid > 0))
-            except Failure as failure:
-                db.journal.signals.resume()  # Raises if the failure came from a signal.
-                self._failures[name] = failure
+        names = sorted({each.name for each in self._others if each.accepts_connections and each.role in roles})
+        elsewhere, self._failures = read_privileges_in(db, names, sorted(oid for oid in roles if oid > 0))
+        privileges += elsewhere
         owned = {key: count for key, count in self._holdings.owned.items() if self._is_checked_here(key[1])}
         self._own_holdings = replace(self._holdings, owned=owned, privileges=privileges)
 

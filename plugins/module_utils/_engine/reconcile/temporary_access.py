@@ -17,11 +17,12 @@ from ..analysis.impact.impact import RoleMarks
 from ..analysis.warnings.temporary_access import find_used_databases, warn_about_connect
 from ..catalog import temporary_access as catalog
 from ..catalog.cluster import read_databases
-from ..common.failure import as_failure
+from ..common.failure import Failure, as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
 from ..common.privileges import SHARED_KINDS
 from ..db.database import Database
+from ..db.each_database import read_in_each
 from ..db.queries import read
 from ..model.changes import AddMember, Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
@@ -123,9 +124,9 @@ class GrantTemporaryAccess(Goal):
             granted = sorted(Memberships(snapshot).find_groups(group))
         holdings = catalog.read_holdings(db.connection, granted)
         other_databases = sorted({each.name for each in holdings.databases if each.name and each.accepts_connections})
-        privileges = list(holdings.privileges)
-        for name in other_databases:
-            privileges += read_privileges_in(db, name, granted)
+        elsewhere, failures = read_privileges_in(db, other_databases, granted)
+        if failures:
+            raise next(iter(failures.values()))
 
         history = _find_history(records, request.group, request.member)
         series_start = None
@@ -136,7 +137,7 @@ class GrantTemporaryAccess(Goal):
             recorded_policy=records.temporary_access_policies.get(request.group),
             is_temporary_member=any(map(_is_active, history)),
             series_start=series_start,
-            holdings=replace(holdings, privileges=privileges),
+            holdings=replace(holdings, privileges=[*holdings.privileges, *elsewhere]),
         )
 
         problems: list[Finding] = []
@@ -243,15 +244,19 @@ def _find_series_start(history: Sequence[TemporaryAccess], now: datetime) -> dat
     return None
 
 
-def read_privileges_in(db: Database, database: str, roles: Sequence[int]) -> list[HeldPrivilege]:
-    """Return the privileges of these roles on the objects in another database.
-
-    Raises:
-        Failure: It could not be read.
-    """
-    with db.connect_to(database) as other, other.read_only():
-        held = read(other.connection, catalog.query_privileges(roles))
-    return [each._replace(database=database) for each in held if each.kind not in SHARED_KINDS]
+def read_privileges_in(
+    db: Database, databases: Sequence[str], roles: Sequence[int]
+) -> tuple[list[HeldPrivilege], dict[str, Failure]]:
+    """Return the privileges of these roles on the objects in other databases, and why any could not be read."""
+    privileges = []
+    failures = {}
+    results = read_in_each(db, databases, lambda connection: read(connection, catalog.query_privileges(roles)))
+    for name, held in results.items():
+        if isinstance(held, Failure):
+            failures[name] = held
+        else:
+            privileges += [each._replace(database=name) for each in held if each.kind not in SHARED_KINDS]
+    return privileges, failures
 
 
 def check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:

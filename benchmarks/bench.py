@@ -41,7 +41,7 @@ _DEFAULTS = {
     "BENCH_PG": "18",
     "BENCH_ROUNDS": "1",
     "BENCH_SHAPES": "tenants:100,tenants:1000,logins:5000,tables:10000,services:20",
-    "BENCH_JOBS": "200,2000",
+    "BENCH_JOBS": "200x3,2000x3,20x20@40",
     "BENCH_SIZES": "10x10,2x10@40,2x10x1@40,2x10x20@40",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),
 }
@@ -54,7 +54,7 @@ _SYNTAX = {
     "BENCH_PG": "|".join(map(str, servers.SUPPORTED)),
     "BENCH_ROUNDS": _NUMBER,
     "BENCH_SHAPES": f"({'|'.join(SHAPES)}):{_NUMBER}{_LATENCY}",
-    "BENCH_JOBS": f"{_NUMBER}{_LATENCY}",
+    "BENCH_JOBS": f"{_NUMBER}x{_NUMBER}{_LATENCY}",
     "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}(x{_NUMBER})?{_LATENCY}",
     "BENCH_TOOLS": "|".join(map(re.escape, ("none", *OTHER_TOOLS))),
 }
@@ -130,8 +130,8 @@ def _measure_shape(settings: Settings, name: str) -> dict[str, Any]:
 
 
 def _measure_jobs(settings: Settings, name: str) -> dict[str, Any]:
-    _kind, (size,), latency = parse_name(name)
-    costs = measure_jobs(size, settings.version, settings.rounds, latency)
+    _kind, (size, databases), latency = parse_name(name)
+    costs = measure_jobs(size, databases, settings.version, settings.rounds, latency)
     return {job: cost._asdict() for job, cost in costs.items()}
 
 

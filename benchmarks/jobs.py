@@ -14,7 +14,6 @@ from benchmarks.cluster import MORE_LOCKS, Cluster, Command, Cost, Failed, compu
 from benchmarks.plays import PING, RECONCILE, call_playbook, measure_play, write_play, write_yaml
 from benchmarks.shapes import Shape, build_base, grant
 
-DATABASES = 3
 TABLES_PER_LOGIN = 4
 
 #: The manifests of the whole cluster and of each database, for the options and variables of the same names.
@@ -80,18 +79,18 @@ class _Installation:
             self.grants.append({**grant(login, schema, table, ("INSERT",)), "until": until})
 
 
-def measure_jobs(size: int, version: int, rounds: int, latency: int = 0) -> dict[str, Cost]:
+def measure_jobs(size: int, databases: int, version: int, rounds: int, latency: int = 0) -> dict[str, Cost]:
     """Return the median cost of each job with `size` tables in each database. Each round has a new server.
 
     Raises:
         Failed: A job failed, or did not do its work.
     """
-    samples = [_run_jobs(size, version, latency) for _round in range(rounds)]
+    samples = [_run_jobs(size, databases, version, latency) for _round in range(rounds)]
     return {job: compute_median([costs[job] for costs in samples]) for job in samples[0]}
 
 
-def _run_jobs(size: int, version: int, latency: int) -> dict[str, Cost]:
-    shape = build_base(2, size, DATABASES)
+def _run_jobs(size: int, databases: int, version: int, latency: int) -> dict[str, Cost]:
+    shape = build_base(2, size, databases)
     objects = shape.create_objects()
     with start_cluster(version, objects, copies=shape.copies, locks=MORE_LOCKS, latency=latency) as cluster:
         installation = _Installation(cluster, shape, size)
@@ -109,7 +108,7 @@ def _run_jobs(size: int, version: int, latency: int) -> dict[str, Cost]:
         run("first apply", installation.write_apply(), changes=True)
         run("no-op", installation.write_apply(), changes=False)
         run("no-op with reports", installation.write_apply(output_dir="reports"), changes=False)
-        if len(list(cluster.work.glob("reports/*/bench*.html"))) != DATABASES:
+        if len(list(cluster.work.glob("reports/*/bench*.html"))) != databases:
             raise Failed("the play did not write a report for each database")
         run("export", call("export", databases="bench*"), changes=True)
         run("`who_can`, one table", call("who_can", **_FILES, table="s0.t0"), changes=False, shows="reader")

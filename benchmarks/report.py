@@ -105,9 +105,14 @@ def _describe_jobs(sizes: Part) -> list[str]:
         rows.append([job, *(f"{_format_number(cost['wall'])} s, {cost['memory']:,.0f} MB" for cost in costs)])
     return [
         "## Jobs",
-        "Elapsed time, and the peak memory usage of the largest client process, by the size of each database:",
-        _format_table(["Job", *(_format_name(f"tables:{size}") for size in sizes)], rows),
+        "Elapsed time, and the peak memory usage of the largest client process:",
+        _format_table(["Job", *map(_format_job_size, sizes)], rows),
     ]
+
+
+def _format_job_size(name: str) -> str:
+    _kind, (tables, databases), latency = parse_name(name)
+    return f"{databases:,} databases with {tables:,} tables each" + (f", at {latency} ms" if latency else "")
 
 
 def _describe_shapes(shapes: Part) -> list[str]:

@@ -156,7 +156,7 @@ def test_only_a_complete_default_run_is_published(
 
 def test_every_shape_and_job_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"{kind}:2" for kind in shapes.SHAPES]
-    variables = {"PG": str(VERSION), "JOBS": "4", "SHAPES": ",".join(names), "SIZES": "1x2@1,1x2x3", "TOOLS": "none"}
+    variables = {"PG": str(VERSION), "JOBS": "4x2", "SHAPES": ",".join(names), "SIZES": "1x2@1,1x2x3", "TOOLS": "none"}
     for name, value in variables.items():
         monkeypatch.setenv(f"BENCH_{name}", value)
     monkeypatch.setattr(sys, "argv", ["bench", "--to", str(tmp_path)])
@@ -170,4 +170,4 @@ def test_every_shape_and_job_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     page = (tmp_path / "benchmarks.md").read_text()
     assert "| 2 hosts |" in page and page.count("| 1x2 at 1 ms | first apply |") == 2
     assert "| 1x2 in 3 databases | no-op |" in page
-    assert "| Job | 4 tables |" in page and "| expiry job, everything due |" in page
+    assert "| Job | 2 databases with 4 tables each |" in page and "| expiry job, everything due |" in page

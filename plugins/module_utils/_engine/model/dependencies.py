@@ -83,6 +83,14 @@ def group_by_role(dependencies: Iterable[Dependency]) -> defaultdict[int, list[D
     return defaultdict(list, group_by(dependencies, lambda dependency: dependency.role))
 
 
+#: A query for a number that grows whenever the session drops an object that has an owner. It counts the rows deleted
+#: from the catalogs with a column such as relowner, which policies, user mappings and default privileges do not have.
+COUNT_DROPPED = (
+    "SELECT sum(pg_stat_get_xact_tuples_deleted(attrelid)) FROM pg_attribute"
+    " WHERE attrelid < 12000 AND attname LIKE '%owner'"
+)
+
+
 class DestroyedObjects(NamedTuple):
     """The objects that DROP OWNED drops.
 

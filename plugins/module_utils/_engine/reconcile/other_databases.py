@@ -21,7 +21,7 @@ from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
 from ..catalog.objects import query_default_acls
-from ..catalog.owners import read_shared_objects, read_subscribed_tables
+from ..catalog.owners import read_owned_objects, read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -31,7 +31,8 @@ from ..db.database import Database
 from ..db.queries import fetch, read
 from ..db.send import concurrent_update, run_plan
 from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned, TransientMembership
-from ..model.dependencies import group_by_role
+from ..model.dependencies import COUNT_DROPPED, OWNER, group_by_role
+from ..model.object_id import ObjectId
 from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
@@ -114,6 +115,7 @@ def _run_and_verify(
     checks = compose_drop_checks(select(changes, DropOwned), now)
     with verifying_shared_transfers(other, proposal, database), naming_event_triggers(other):
         run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count, checks))
+    check_nothing_was_acquired(other, select(changes, DropOwned), current, inspected)
     after = _read_dependencies(other, database, roles, policy)
     _check_nothing_remains(after, proposal.plan)
     # A service may ignore the REVOKE, and the retired role's groups could change how the admin login authenticates.
@@ -150,6 +152,36 @@ def verifying_shared_transfers(db: Database, proposal: Proposal, database: str |
     yield
     if not read_shared_objects(db.connection, new_owners) <= expected:
         raise concurrent_update("a retired role has received or created a shared object")
+
+
+def check_nothing_was_acquired(db: Database, changes: Sequence[Change], *before: Snapshot) -> None:
+    """Raise Failure if the open transaction has dropped a retired role's new object, or given it to an unfit owner.
+
+    A role that owns nothing may have any new owner. Only another session still sees the previous owners.
+
+    Args:
+        db: The connection on which the changes have been made.
+        changes: The changes to check.
+        before: The snapshots with the objects that the plan knows. The first is that of the connected database.
+    """
+    roles = {drop.role.oid for drop in select(changes, DropOwned) if not drop.destroys_data}
+    # This saves the connection in most runs. It proves nothing more, because an event trigger can drop objects too.
+    if roles and not fetch(db.connection, [(COUNT_DROPPED, ())])[0][0][0]:
+        roles.clear()
+    for change in select(changes, ReassignOwned):
+        if not (change.owns_objects or change.relation.trusted):
+            roles.add(change.role.oid)
+    if not roles:
+        return
+    # A role without objects can still own default privileges, user mappings, and what enforce_owner transfers.
+    known: set[ObjectId] = set()
+    for snapshot in before:
+        for dependency in snapshot.role_dependencies.dependencies:
+            if dependency.role in roles and dependency.deptype == OWNER:
+                known.update(dependency.list_ids())
+    with open_transaction_in(db, before[0].server.database, read_only=True) as observer:
+        if not read_owned_objects(observer.connection, sorted(roles)) <= known:
+            raise concurrent_update("a retired role has received or created an object")
 
 
 @contextmanager

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from ...common.driver import sql
 from ...common.grouping import select
 from ...model.changes import Change, DropOwned, ReassignOwned
+from ...model.dependencies import COUNT_DROPPED
 from ...model.quoting import compose, to_text
 from ...model.session_settings import PIN_SEARCH_PATH
 from ...model.statement import Statement
@@ -23,11 +24,15 @@ from .order import compose_statements
 
 #: Runs DROP OWNED unless it would drop an object. It relies on no other statement, and names the role instead of its
 #: OID, so that it is also safe in the wrong cluster. ELSE keeps it invalid for a client that splits at every semicolon.
+#: No lock keeps another session from committing an object after the first check, so the second undoes such a drop.
 _UNLESS_OWNER = (
-    f"BEGIN {PIN_SEARCH_PATH}; IF EXISTS (SELECT FROM pg_shdepend JOIN pg_database AS d ON d.oid = dbid"
+    f"DECLARE dropped numeric; BEGIN {PIN_SEARCH_PATH}; dropped := ({COUNT_DROPPED});"
+    " IF EXISTS (SELECT FROM pg_shdepend JOIN pg_database AS d ON d.oid = dbid"
     " WHERE datname = current_database() AND refclassid = 'pg_authid'::regclass AND refobjid = quote_ident({})::regrole"
     " AND deptype = 'o' AND classid NOT IN ('pg_default_acl'::regclass, 'pg_user_mapping'::regclass))"
-    " THEN RAISE 'the retired role still owns objects, so plan again'; ELSE {}; END IF; END"
+    " THEN RAISE 'the retired role still owns objects, so plan again'; ELSE {}; END IF;"
+    f" IF dropped < ({COUNT_DROPPED})"
+    " THEN RAISE 'an object would be dropped, so plan again, or disable the event trigger that drops it'; END IF; END"
 )
 
 _BLOCK_COMMENT = "-- This block revokes the role's privileges. If the role still owns objects, it fails and drops none."

@@ -8,24 +8,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
 from ...catalog.dependencies import compose_drop_checks
 from ...catalog.event_triggers import naming_event_triggers
-from ...catalog.owners import read_owned_objects
 from ...common.grouping import select
 from ...db.database import Database
-from ...db.send import concurrent_update, run_plan, send
-from ...model.changes import Change, DropOwned, ReassignOwned
-from ...model.dependencies import OWNER
-from ...model.object_id import ObjectId
-from ...model.snapshot import Snapshot
+from ...db.send import run_plan, send
+from ...model.changes import DropOwned
 from ...output.outcome import Outcome
 from ...planner.checks.acl_size import explain_acl_overflow
 from ...planner.sql.locks import explain_lock_exhaustion
-from ..other_databases import clean_up_database, open_transaction_in, verifying_shared_transfers
+from ..other_databases import check_nothing_was_acquired, clean_up_database, verifying_shared_transfers
 from ..progress import Progress
 from ..proposal import Proposal
 from .passwords import compose_password_statements
@@ -84,26 +79,5 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
             None,
             lambda: run_plan(db.connection, sql_by_database[None], password_statements, count, checks),
         )
-    _check_nothing_was_reassigned(db, changes, snapshot)
+    check_nothing_was_acquired(db, [change for change in changes if change.database is None], snapshot)
     return replace(outcome, findings=tuple(warnings))
-
-
-def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], before: Snapshot) -> None:
-    """Raise Failure if a role has created an object, although it may be retired only because it owned nothing.
-
-    Only another session still sees the previous owners. No further object can appear, because DROP ROLE locks the role.
-    """
-    roles = set()
-    for change in select(changes, ReassignOwned):
-        if change.database is None and not (change.owns_objects or change.relation.trusted):
-            roles.add(change.role.oid)
-    if not roles:
-        return
-    # A role without objects can still own default privileges, user mappings, and what enforce_owner transfers.
-    known: set[ObjectId] = set()
-    for dependency in before.role_dependencies.dependencies:
-        if dependency.role in roles and dependency.deptype == OWNER:
-            known.update(dependency.list_ids())
-    with open_transaction_in(db, before.server.database, read_only=True) as observer:
-        if not read_owned_objects(observer.connection, sorted(roles)) <= known:
-            raise concurrent_update("a retired role has received or created an object")

@@ -6,11 +6,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.other_databases import Others
-from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has
+from tests.support.services import RDS, Imitation
+from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
 
 pytestmark = pytest.mark.each_version
 
@@ -65,3 +68,71 @@ def test_export_needs_to_read_the_store(db: Database) -> None:
     assert refused.failed and "permanent" in refused.msg
     db.reconcile({"roles": [{"name": "ben", "login": True, "state_reader": True}]})
     assert "until" in db.run_export(login_user="ben")["yaml"]
+
+
+def close_state_db(db: Database) -> None:
+    db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC, adm")
+
+
+@pytest.mark.parametrize("creator", ["the admin login", "the bootstrap superuser"])
+def test_apply_fails_after_its_plan_if_the_store_refuses_the_login(db: Database, creator: str) -> None:
+    admin = create_shop(db, db.create_admin)
+    if creator == "the bootstrap superuser":
+        db.converge({"roles": [{"name": "guest", "until": SOON}]})
+        paste(db, db.fails(declare("privilege", SOON), "insufficient_privilege", **admin))
+    db.converge(declare("privilege", SOON), **admin)
+    pass_expiries(db)
+    close_state_db(db)
+
+    manifest = {"roles": [{"name": "urgent"}]}
+    assert "apply_would_fail" in [each["code"] for each in db.reconcile(manifest, check=True, **admin).findings]
+    for task in (db.reconcile(manifest, **admin), db.reconcile(manifest, databases={db.name: {}}, **admin)):
+        assert task.failed and "were not evaluated" in task.msg and "Let the login connect" in task.msg, task
+    assert "urgent" in db.roles() and has(db, "privilege")
+    assert "were not evaluated" in db.access_info(**admin).warnings[0]
+
+    reviewed = db.reconcile(manifest, check=True, login_user="ben", plan_for="adm")
+    assert [each["code"] for each in reviewed.findings].count("state_store_unreadable") == 1
+    assert not any("were not evaluated" in text and "would fail" in text for text in reviewed.warnings)
+
+    db.sql("GRANT CONNECT ON DATABASE postgres TO adm")
+    assert not db.reconcile(manifest, **admin).failed and not has(db, "privilege")
+
+
+def test_application_in_state_db_is_not_taken_for_a_store(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    tables = "".join(f"CREATE TABLE app.t{number} ();" for number in range(8))
+    db.state.execute(
+        f"""CREATE SCHEMA app AUTHORIZATION owner; SET ROLE owner; {tables} CREATE FUNCTION app.f() RETURNS int RETURN 1;
+        GRANT USAGE ON SCHEMA app TO adm; GRANT SELECT ON ALL TABLES IN SCHEMA app TO adm; RESET ROLE"""
+    )
+    close_state_db(db)
+    try:
+        assert db.converge(declare("privilege", None), **admin).warnings == []
+    finally:
+        db.state.execute("DROP SCHEMA app CASCADE")
+
+
+def test_export_fails_if_a_store_cannot_be_ruled_out(db: Database) -> None:
+    """The shared catalogs have no trace of the objects of the bootstrap superuser."""
+    admin = create_shop(db, db.create_admin)
+    db.converge(declare("privilege", SOON))
+    close_state_db(db)
+    refused = db.run_export(**admin)
+    assert refused.error_code == "state_store_unusable" and "permanent" in refused.msg
+
+
+def test_export_on_a_managed_service_needs_no_state_db(service: Callable[[Imitation], Database]) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE ben LOGIN; REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    assert not db.run_export(login_user="ben").failed
+
+
+def test_superuser_is_warned_if_state_db_refuses_it(db: Database) -> None:
+    db.converge({"roles": [{"name": "guest", "until": SOON}]})
+    db.sql("ALTER DATABASE postgres ALLOW_CONNECTIONS false")
+    try:
+        (warning,) = db.converge({"roles": [{"name": "ann"}]}).warnings
+    finally:
+        db.sql("ALTER DATABASE postgres ALLOW_CONNECTIONS true")
+    assert "were not evaluated" in warning

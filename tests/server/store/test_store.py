@@ -113,7 +113,7 @@ def test_unreachable_store_stops_only_the_tasks_that_need_it(db: Database) -> No
     admin = create_shop(db, db.create_admin)
     db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
     for task in NEED_THE_STORE:
-        db.fails(task, "state_store_unusable", "Set state_db", **admin)
+        db.fails(task, "state_store_unusable", "set state_db", **admin)
     result = db.converge(declare("privilege", None), **admin)
     assert result.warnings == []
     assert "permission denied" in result.state_store["problem"]

@@ -18,7 +18,7 @@ from ..common.findings import Finding, join_names
 from ..common.near_misses import OTHER_OBJECT, ExistingNames
 from ..common.patterns import is_pattern, matches, matches_any
 from ..common.privileges import BOOTSTRAP_OID
-from ..common.services import find_service
+from ..common.services import Service, find_service
 from ..db.queries import fetch
 from ..model.parts import CLUSTER
 from ..model.snapshot import Identity
@@ -74,9 +74,18 @@ def list_databases(connection: Connection, named: Collection[str] = ()) -> dict[
 
 def _list_reserved(superusers: Iterable[Sequence[str]]) -> set[str]:
     """Return the names of the reserved databases, given the rows of ``_SUPERUSERS``."""
-    names = [name for (name,) in superusers]
-    service = find_service(names[0], names)
+    service = _find_service(superusers)
     return {"template0", "template1", *(service.databases if service else ())}
+
+
+def _find_service(superusers: Iterable[Sequence[str]]) -> Service | None:
+    names = [name for (name,) in superusers]
+    return find_service(names[0], names)
+
+
+def read_service(connection: Connection) -> Service | None:
+    """Return the managed service that the cluster runs on, if it is a known one."""
+    return _find_service(fetch(connection, [(_SUPERUSERS, ())])[0])
 
 
 def list_connectable(connection: Connection) -> list[str]:

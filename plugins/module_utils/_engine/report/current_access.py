@@ -98,7 +98,7 @@ def read_current_access(
         inspection = inspect_database(db, store, _CompareManifest(policy, cutoff), (), Options(), progress)
         snapshot = add_unmanaged_objects(db.connection, inspection.snapshot, inspection.scope, ())
         db.journal.redactor.allow(lambda: list_names(snapshot))
-    for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
+    for warning in warn_about_unreadable_store(inspection.records.status, needed=store.read_traces().usable):
         db.report(warning)
 
     progress.start("explain")

@@ -4,7 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Look for a state store in the databases that ``state_db`` does not name. Only their catalogs are read."""
+"""Look for a state store that a task cannot use: in other databases, or in one that refuses the login.
+
+Only catalogs are read.
+"""
 
 from __future__ import annotations
 
@@ -12,16 +15,18 @@ import time
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
-from ..catalog.databases import list_connectable, list_searchable
+from ..catalog.databases import list_connectable, list_databases, list_searchable, read_service
 from ..common.failure import Failure
 from ..common.findings import Finding, join_names
 from ..common.privileges import STORE_SCHEMA
 from ..db.background import MAX_VISITS, SLOT_DELAY, Background
 from ..db.database import Database
 from ..db.queries import Rows, fetch
+from ..model.options import DEFAULT_STATE_DB
 from ..model.records import StoreStatus
-from .schema import VERSION_TABLE
+from .schema import REVIEWABLE_TABLES, VERSION_TABLE
 from .trust import UNUSABLE
 
 _OWNER = f"""
@@ -29,6 +34,54 @@ SELECT rolname::text, rolsuper OR rolcreaterole
 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace JOIN pg_roles AS r ON r.oid = relowner
 WHERE nspname = '{STORE_SCHEMA}' AND relname = '{VERSION_TABLE}'
 """
+
+# pg_shdepend is readable from every database, but has no names, and omits what the bootstrap superuser owns. A store
+# therefore shows as an administrator's function and tables, or as grants on a schema and tables that have no owner.
+# An ordinary role can forge neither.
+_TRACES = f"""
+WITH used AS (
+    SELECT classid, objid, refobjid, deptype, bool_or(deptype = 'o') OVER (PARTITION BY classid, objid) AS has_owner
+    FROM pg_shdepend JOIN pg_database AS d ON d.oid = dbid
+    WHERE datname = %s AND objid >= 16384 AND objsubid = 0
+)
+SELECT EXISTS (
+           SELECT FROM used JOIN pg_roles AS r ON r.oid = refobjid
+           WHERE (rolsuper OR rolcreaterole OR rolname IN (session_user, current_user, %s))
+             AND (deptype = 'o' OR NOT has_owner)
+           GROUP BY refobjid, deptype
+           HAVING count(*) FILTER (WHERE classid = 'pg_class'::regclass) >= {len(REVIEWABLE_TABLES)}
+              AND bool_or(classid = CASE deptype WHEN 'o' THEN 'pg_proc'::regclass ELSE 'pg_namespace'::regclass END)
+       ),
+       (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)
+"""
+
+
+class Traces(NamedTuple):
+    """What the shared catalogs reveal about a store in a database that the login cannot reach.
+
+    Attributes:
+        possible: Whether a store cannot be ruled out.
+        usable: Whether it could be one that this login would use.
+        found: Whether the database has objects that look like a store.
+    """
+
+    possible: bool = False
+    usable: bool = False
+    found: bool = False
+
+
+def read_traces(db: Database, status: StoreStatus, state_owner: str | None) -> Traces:
+    """Return the traces of the store, or none if it is reachable. ``db`` must not have an open transaction."""
+    if status.reachable:
+        return Traces()
+    with db.read_only():
+        database = list_databases(db.connection).get(status.database)
+        if database is None:
+            return Traces()
+        (((found, is_superuser),),) = fetch(db.connection, [(_TRACES, (status.database, state_owner or ""))])
+        # Only the bootstrap superuser's store leaves no trace, and the customers of a service cannot act as that role.
+        possible = found or status.database != DEFAULT_STATE_DB or read_service(db.connection) is None
+    return Traces(possible, usable=found or (possible and is_superuser), found=found)
 
 
 class OtherStores:

@@ -34,7 +34,7 @@ from ..model.records import Records, StoreStatus
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
 from . import reads, schema, writes
-from .search import OtherStores
+from .search import OtherStores, Traces, read_traces
 from .trust import UNUSABLE, check_store
 from .writes import PendingWrite
 
@@ -178,6 +178,10 @@ class Store:
                 self._session.others = OtherStores(self._managed, status)
             return self._session.others
 
+    def read_traces(self) -> Traces:
+        """Look for the store from outside, if it is unreachable. The managed database must not be in a transaction."""
+        return read_traces(self._managed, self.probe(), self._owner)
+
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.
 
@@ -298,7 +302,10 @@ class Store:
 
     def _describe_unreachable(self, failure: Failure) -> Failure:
         message = f'could not connect to the state store in database "{self._database}": {failure.message}'
-        hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
+        hint = (
+            "Let the login connect to that database, as a second connection. If it has no state store, set state_db to "
+            "another database of this cluster."
+        )
         return Failure(UNUSABLE, message, hint=hint)
 
     def _find_termination_reason(self, blocker: Blocker) -> str | None:

@@ -30,7 +30,6 @@ from ..export.checksum import add_checksum
 from ..export.cluster import add_scope, select_cluster_part, select_database_part
 from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
-from ..model.options import DEFAULT_STATE_DB
 from ..model.records import StoreStatus
 from ..model.snapshot import Identity, Snapshot
 from ..output.server import describe_server, list_names
@@ -176,8 +175,7 @@ def _check_store(db: Database, store: Store) -> None:
         others = store.find_elsewhere(status)
     if problems := others.list_problems():
         raise as_failure(problems)
-    # Some services do not let anyone use their "postgres" database.
-    if status.read_problem and status.database in others.skipped and status.database != DEFAULT_STATE_DB:
+    if status.read_problem and store.read_traces().possible:
         raise _refuse_without_expiries(status.read_problem)
     db.report(*others.list_warnings())
 

@@ -100,8 +100,8 @@ def check_store_use(
 
 
 def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[Finding]:
-    """Return a warning if the store cannot be read. ``needed`` is whether the task depends on its records."""
-    # Some services have no "postgres" database, which must not affect users who do not need the store.
+    """Return a warning if the store cannot be read. ``needed`` is whether records may matter to the task."""
+    # Many logins cannot use the "postgres" database, which must not affect users who do not need the store.
     is_relevant = needed or status.reachable or status.database != DEFAULT_STATE_DB
     if status.read_problem is None or not is_relevant:
         return []

@@ -6,5 +6,7 @@
     msg: "{{ _pg_access_errors | join(_pg_access_newline) }}"
   when: _pg_access_errors | length > 0
   vars:
-    _pg_access_errors: "{{ lookup('pg_access.reconcile._variable_errors', *_pg_access_inputs, wantlist=true) }}"
+    _pg_access_errors: >-
+      {{ lookup('pg_access.reconcile._unseen_variables', *_pg_access_inputs, wantlist=true)
+         or lookup('pg_access.reconcile._variable_errors', *_pg_access_inputs, wantlist=true) }}
     _pg_access_newline: "\n"

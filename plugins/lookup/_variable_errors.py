@@ -39,11 +39,12 @@ _raw:
 import json
 import re
 import traceback
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._console import show_debug, without_verbosity
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._templates import list_templates
 
 #: The phrases of Ansible's messages that explain a failure, in all supported releases. Anything else can be a secret:
 #: Ansible quotes templates and the dicts around them, and lookups and filters quote their arguments.
@@ -116,7 +117,7 @@ def _find_own_words(error: Exception, variables: Mapping[str, Any]) -> str | Non
     # A name or a hint can be computed from a secret, so only a literal one is repeated.
     missing = _MISSING_NAME.search(message)
     name = "".join(missing.groups("")) if missing else ""
-    for template in _list_templates(variables):
+    for template in list_templates(variables):
         if missing and re.search(rf"""[.'"]{re.escape(name)}(?!\w)""", template):
             return missing[0]
         for _quote, hint in _UNDEF_HINT.findall(template):
@@ -142,12 +143,3 @@ def _list_causes(error: BaseException | None) -> list[BaseException]:
         causes.append(error)
         error = error.__cause__ or error.__context__
     return causes
-
-
-def _list_templates(value: Any) -> Iterator[str]:
-    """Yield the templates in unevaluated variables. hostvars is not a dict, and so is not evaluated either."""
-    if isinstance(value, str) and "{{" in value:
-        yield value
-    elif isinstance(value, (dict, list)):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _list_templates(item)

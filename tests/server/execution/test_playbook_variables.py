@@ -280,6 +280,75 @@ def test_drift_job_can_override_the_secrets_of_a_missing_vault(
     assert played.status == 0 and "No drift" in played.output, played.output
 
 
+def write_files(directory: Path, files: dict[str, Any]) -> None:
+    for name, content in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_bytes(content if isinstance(content, bytes) else yaml.safe_dump(content).encode())
+
+
+def create_project(db: Database, directory: Path, files: dict[str, Any]) -> None:
+    """Write a drift check whose inventory is in another directory, and these further files."""
+    variables = {"login_db": "{{ app_db }}", "app_db": db.name, "manifest": "access.yml"}
+    project = {
+        "access.yml": {"ignore_roles": "tool"},
+        "inventory/hosts.yml": {"all": {"vars": variables}},
+        "site.yml": [{"import_playbook": "pg_access.reconcile.check_drift"}],
+    }
+    write_files(directory, {**project, **files})
+
+
+LOST_VAULT = VaultLib().encrypt("other: secret", VaultSecret(b"lost"))
+
+
+@pytest.mark.parametrize(
+    ("files", "name"),
+    [
+        ({"group_vars/all/main.yml": SECRETS, "group_vars/all/vault.yml": LOST_VAULT}, "login_password"),
+        ({"host_vars/localhost.yml": {"login_db": "crm"}}, "login_db"),
+        ({"group_vars/all.yml": {"app_db": "crm"}}, "app_db"),
+        (
+            {
+                "site.yml": [{"import_playbook": "db/checks.yml"}],
+                "db/checks.yml": [{"ansible.builtin.import_playbook": "pg_access.reconcile.check_assertions"}],
+                "db/group_vars/all.yml": {"databases": "dbs"},
+            },
+            "databases",
+        ),
+    ],
+    ids=["not set", "set differently", "referred to", "nested import"],
+)
+def test_variable_next_to_an_importing_playbook_is_not_ignored(
+    db: Database, tmp_path: Path, files: dict[str, Any], name: str
+) -> None:
+    create_project(db, tmp_path, files)
+    played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml")
+    assert played.status == 2 and name in read_errors(played)["localhost"], played.output
+    assert "next to the inventory" in played.output and MARKER not in played.output
+
+
+def test_variables_that_make_no_difference_can_stay_next_to_the_playbook(db: Database, tmp_path: Path) -> None:
+    drift = {"import_playbook": "pg_access.reconcile.check_drift", "vars": {"max_revokes": 5}}
+    files = {
+        "site.yml": [{"import_playbook": "web/site.yml"}, drift],
+        "group_vars/all/main.yml": {"app_db": db.name, "max_revokes": 1, "state_db": "other", "http_port": 80},
+        "group_vars/all/vault.yml": LOST_VAULT,
+        "group_vars/web.yml": {"login_user": "www"},
+        "web/site.yml": [{"hosts": "localhost", "gather_facts": False}],
+        "web/group_vars/all.yml": {"login_user": "www"},
+    }
+    create_project(db, tmp_path, files)
+    played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml", "-e", "state_db=postgres")
+    assert played.status == 0 and "No drift" in played.output, played.output
+
+
+def test_inventory_can_share_its_variables_with_the_playbook(db: Database, tmp_path: Path) -> None:
+    variables = {"login_db": db.name, "manifest": "access.yml", "passwords": {"ann": Vaulted(MARKER)}}
+    drift = {"import_playbook": "pg_access.reconcile.check_drift", "vars": {"passwords": {}}}
+    create_project(db, tmp_path, {"hosts.yml": {"all": {}}, "group_vars/all.yml": variables, "site.yml": [drift]})
+    played = play(db, tmp_path, "site.yml", "-i", "hosts.yml")
+    assert played.status == 0 and "No drift" in played.output, played.output
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("playbook", CONNECTING)
 def test_each_fact_fails_the_playbook(db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str) -> None:

@@ -1,7 +1,7 @@
 ---
 breaking_changes:
   - >-
-    If ``state_db`` refuses the login and appears to have a state store, an apply fails with ``state_store_unusable`` after
+    If ``state_db`` refuses the login and appears to have a state store, an apply fails after
     it has applied its plan, and so do the checks, unless they use ``plan_for``. It used to leave expired access in place and
     succeed. Let the login connect to that database or, if it has no store, set ``state_db`` to one that accepts the login.
   - >-

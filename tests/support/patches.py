@@ -14,6 +14,8 @@ import os
 import re
 import signal
 import socket
+import threading
+import time
 from typing import Any, NoReturn
 from unittest import mock
 
@@ -188,21 +190,27 @@ def send_sigterm_after_check_mode() -> None:
     _replace(ReconcileTask, "build_result", signal_and_build)
 
 
-def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str) -> None:
-    """After the given call of one of ``STEPS``, send a signal or, for ``"backend"``, end the session."""
+def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str, database: str | None = None) -> None:
+    """After the given call of one of ``STEPS``, send a signal or, for ``"backend"``, end the session.
+
+    With ``database``, only the calls in that database count.
+    """
     module, name = STEPS[step]
     run_step = getattr(module, name)
     calls = itertools.count()
 
     def run_step_with_fault(db: Any, *args: Any) -> Any:
         value = run_step(db, *args)
-        if next(calls) != number:
+        if database not in (None, db.address.database) or next(calls) != number:
             return value
         if fault == "backend":
             with psycopg.connect(conninfo) as connection:
                 connection.execute("SELECT pg_terminate_backend(%s, 10000)", [db.connection.info.backend_pid])
         else:
             _signal_self(signal.Signals[fault])
+            # Python handles it in the main thread, which this one must not overtake.
+            while db.journal.signals.failure is None:
+                time.sleep(0.01)
         return value
 
     _replace(module, name, run_step_with_fault)
@@ -221,6 +229,20 @@ def execute_before_creation(conninfo: str, statements: str) -> None:
 
 def exit_before_commit(exit_code: int) -> None:
     _replace(commit_plan, "commit", lambda *_args, **_kwargs: os._exit(exit_code))
+
+
+def gather_store_reads(count: int) -> None:
+    """Make the first read of the store in a thread wait until ``count`` databases have asked for their records."""
+    read = store.Store._read
+    calls = itertools.count()
+
+    def gather_and_read(self: Any, readers: Any) -> Any:
+        if threading.current_thread() is not threading.main_thread() and next(calls) == 0:
+            while len(readers) + len(self._session.waiting) < count:
+                time.sleep(0.01)
+        return read(self, readers)
+
+    _replace(store.Store, "_read", gather_and_read)
 
 
 def stop_before_confirm() -> None:
@@ -381,8 +403,8 @@ def swap_database_before_confirm(conninfo: str) -> None:
             for statement in statements:
                 owner.execute(statement)
 
-    def check_and_rename(*args: Any) -> Any:
-        status = check_store(*args)
+    def check_and_rename(*args: Any, **options: Any) -> Any:
+        status = check_store(*args, **options)
         run_as_owner("state", "ALTER SCHEMA twin RENAME TO role_reconcile")
         return status
 

@@ -31,6 +31,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Revoke,
     Target,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.code_use import CodeUse
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.inheritance import (
     Family,
@@ -38,23 +39,24 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Parent,
     TableName,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    PUBLIC_REF,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.objects import (
     DatabaseRow,
     DefaultAcl,
-    Membership,
     Object,
     ObjectGroup,
     ObjectList,
+    Schema,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.roles import (
+    PUBLIC_REF,
+    Membership,
     Role,
     RoleRef,
-    Schema,
-    Server,
-    Setting,
-    Snapshot,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.server import Server, Setting
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Snapshot
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
@@ -232,6 +234,12 @@ class World:
             tuple(self._defaults),
             settings=dict(self._settings),
             inheritance=Inheritance(self._families),
+            subscribed_tables=(),
+            extension_schemas={},
+            code_use=CodeUse(),
+            column_names={},
+            database_owners={},
+            restricted_grantees=frozenset(),
         )
 
     # Changes

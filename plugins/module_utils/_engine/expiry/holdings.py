@@ -16,8 +16,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ..catalog.columns import query_serial_sequences
+from ..catalog.default_acls import query_default_acls
 from ..catalog.inheritance import query_inheritance
-from ..catalog.objects import query_default_acls, query_objects, query_serial_sequences
+from ..catalog.objects import query_objects
 from ..common.driver import Connection
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..db.queries import read_together
@@ -25,9 +27,10 @@ from ..model.acl import Acl
 from ..model.acl_lookup import select_groups
 from ..model.inheritance import TableName
 from ..model.memberships import Memberships, find_inheriting, index_inheriting
+from ..model.objects import DefaultAcl, Object, ObjectGroup
 from ..model.policy import DefaultPrivilegeEntry
 from ..model.records import ROLE, Expiry, Subject
-from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
+from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.privileges.binding import find_grantee
 from ..planner.diff.privileges.objects import get_schema_name

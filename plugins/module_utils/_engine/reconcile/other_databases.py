@@ -18,9 +18,9 @@ from dataclasses import replace
 
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
+from ..catalog.default_acls import query_default_acls
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
-from ..catalog.objects import query_default_acls
 from ..catalog.owners import read_owned_objects, read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -34,7 +34,8 @@ from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned, Tr
 from ..model.dependencies import COUNT_DROPPED, OWNER, group_by_role
 from ..model.object_id import ObjectId
 from ..model.policy import Policy
-from ..model.snapshot import RoleRef, Snapshot
+from ..model.roles import RoleRef
+from ..model.snapshot import Snapshot
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import find_retired_roles
 from .apply.sessions import run_watched

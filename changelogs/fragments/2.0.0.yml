@@ -25,8 +25,8 @@ major_changes:
     ``docs/reference/closed-access.md``.
   - >-
     Expiries - an expiry also revokes the USAGE that the entry implied, unless the role still needs it, and an expired
-    role's default privileges. The drift check then passes without another apply. If the role keeps its USAGE on a schema
-    because it owns objects there, the run warns with ``owner_keeps_usage``.
+    role's default privileges. The drift check then passes without another apply. If the role keeps its USAGE on a
+    schema because it owns objects there, the run warns with ``owner_keeps_usage``.
 breaking_changes:
   - >-
     Assertions - a schema or an object that an assertion names must exist. Correct the name, move the assertion to the
@@ -107,10 +107,22 @@ breaking_changes:
     ``dest``, or delete the file first. A file from 1.0.0 has no checksum in its first line, so it is replaced if it
     still has the layout of an export, and a copy is kept in a ``.bak`` file.
   - >-
+    Exports - an export fails if the default ``state_db`` refuses the login, except on a known managed service without
+    signs of a store. It used to write expiring access as permanent. Let the login connect to ``postgres`` or, if the
+    cluster has no store, set ``state_db`` to the exported database.
+  - >-
     Finding codes - an assertion's missing object is reported as ``access_open`` instead of ``no_match``, so a playbook
     that tests for the latter passes despite it. ``owner_keeps_privileges``, ``membership_inherits`` and, except for an
     expiry, ``access_remains`` are now ``access_open`` too, and ``row_security_bypassed`` is ``restriction_bypassed``.
     Update any playbook that tests for these codes.
+  - >-
+    Guards - a plan stops if a membership, BYPASSRLS or SUPERUSER changes the row security policies that apply to a view
+    that roles other than its owner use. Approve the plan if the new rows are correct, or first give the view an owner
+    of its own, as ``docs/how-to/fix-owners.md`` shows. A request for temporary access fails in that case, which every
+    plan announces with ``temporary_access_unusable``. Transfer the view to a role that is not eligible.
+  - >-
+    Guards - a plan stops if it revokes undeclared privileges on a renamed table whose old name now belongs to a view.
+    List both names in the manifest, or approve the plan.
   - >-
     Manifests - a name or pattern that matches nothing is an error if it would match an existing role, schema, object or
     database apart from a slip, such as its case, a stray character at either end, commas instead of a list, a LIKE
@@ -136,15 +148,18 @@ breaking_changes:
   - >-
     Passwords - an apply whose plan is refused, stops at a guard or names a missing object still sets the changed
     passwords of existing logins, and then fails. Check mode announces that with the warning ``rotation_proceeds``. If a
-    new password must wait for another change, apply that change before you change the secret. A stale digest
-    permits the rotation only if you set ``expected_system_identifier``.
-    Such a task is ``changed``, and its ``error_code`` is ``partially_applied`` unless it is ``unsafe_plan`` or
-    ``plan_too_large``. A playbook that tests for another code, such as ``not_approved``, must look in
-    ``findings[].code``.
+    new password must wait for another change, apply that change before you change the secret. A stale digest permits
+    the rotation only if you set ``expected_system_identifier``. Such a task is ``changed``, and its ``error_code`` is
+    ``partially_applied`` unless it is ``unsafe_plan`` or ``plan_too_large``. A playbook that tests for another code,
+    such as ``not_approved``, must look in ``findings[].code``.
+  - >-
+    Passwords - a plan that sends a password fails if the admin login cannot use PL/pgSQL, because the server log could
+    record the verifier or, with ``password_encryption: server``, the password itself. Run the suggested SQL. If nobody
+    can, set ``allow_verifier_logging``, which permits only verifiers.
   - >-
     pgroles files - as in pgroles, ``"*"`` no longer covers foreign tables, and undeclared privileges on them are no
-    longer revoked. Those that an earlier apply has granted stay. To revoke them, list the schema under ``schemas`` in an
-    inline manifest. To grant a privilege on a foreign table, name it with ``type: table``.
+    longer revoked. Those that an earlier apply has granted stay. To revoke them, list the schema under ``schemas`` in
+    an inline manifest. To grant a privilege on a foreign table, name it with ``type: table``.
   - >-
     Playbooks - every playbook that connects obeys ``expected_system_identifier``, and verifies the server with the
     variable ``ca_cert`` or ``ssl_rootcert`` if the connection has no other CA file. If yours is meant for another
@@ -155,6 +170,10 @@ breaking_changes:
   - >-
     Playbooks - ``check_drift`` reads ``output_dir``, and writes the access review and the reports there, but no
     scripts. If your inventory sets a directory that the drift job cannot create, give that job another one.
+  - >-
+    Playbooks - an imported playbook of the collection fails if ``group_vars`` or ``host_vars`` next to the importing
+    playbook would change one of its variables. It used to ignore them, and could check another server or database. Move
+    those variables to the inventory or next to it, and rename any that are meant for something else.
   - >-
     Retirements - one that drops any object, including a policy or a user mapping, stops at a guard. So does one that
     may let a view in a database outside the task show more rows. Run with ``--check``, and pass the
@@ -176,8 +195,14 @@ breaking_changes:
     ``state_reader`` and the same ``state_owner``. If a cluster already has two stores, apply every manifest with one
     ``state_db``, run ``revoke_expired`` for the other until its temporary memberships have ended, and then drop its
     schema ``role_reconcile``.
+  - >-
+    State store - if ``state_db`` refuses the login and appears to have a state store, an apply fails after it has
+    applied its plan, and so do the checks, unless they use ``plan_for``. It used to leave expired access in place and
+    succeed. Let the login connect to that database or, if it has no store, set ``state_db`` to one that accepts the
+    login.
 security_fixes:
-  - Assertions - ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` counts as superuser access.
+  - >-
+    Assertions - ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` counts as superuser access.
   - >-
     Job logs - a name such as ``::error::x``, ``##[error]x`` or ``##vso[...]`` is escaped in printed text and in SQL, so
     that the runner of GitHub Actions or Azure Pipelines does not take it for a command.
@@ -188,13 +213,17 @@ security_fixes:
     current directory, and reads only the ``group_vars`` and ``host_vars`` next to the inventory, so move any that are
     next to ``site.yml`` first. Give a lookup in its variables an absolute path.
   - >-
-    Starter project - GitLab can truncate a password at a ``$``. In a pipeline that you have set up, mask each secret and
-    clear its "Expand variable reference".
+    Passwords - if your playbook pairs logins with a lookup's values, add ``strict=true`` to its ``zip`` filter, as the
+    starter project does. Otherwise, an extra value becomes the next login's password.
+  - >-
+    Starter project - GitLab can truncate a password at a ``$``. In a pipeline that you have set up, mask each secret
+    and clear its "Expand variable reference".
   - >-
     Suggested SQL - on PostgreSQL 16 and later, a script that created a role let the admin login inherit its privileges,
     whatever that login's ``createrole_self_grant``. If you have run one, check ``who_can -e role=ADMIN``, and have the
     admin login run ``REVOKE name FROM CURRENT_USER`` for each role that it does not need. It keeps ADMIN OPTION.
-  - Suggested SQL - adding ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.
+  - >-
+    Suggested SQL - adding ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.
 minor_changes:
   - >-
     Access review - the CSV file has two more columns at the end, ``reason`` and ``role reason``, and the JSON file has
@@ -202,7 +231,8 @@ minor_changes:
   - >-
     Access review - a run renames a CSV file in ``output_dir`` that has been edited, with a warning, instead of
     replacing it. It does so once for each review from 1.0.0, whose edits it cannot detect.
-  - Connections - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.
+  - >-
+    Connections - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.
   - >-
     Connections - the hint for a failed login says if the password has stray whitespace, and if libpq has ignored the
     password file because of its permissions.
@@ -212,12 +242,17 @@ minor_changes:
   - >-
     Expiries - a plan that records one names the role's views and SECURITY DEFINER functions that other roles can use.
   - >-
+    Output - ``--diff`` quotes strings as an export does, for example those with a space. It parses to the same data as
+    before.
+  - >-
     Passwords - a login with ``managed_password`` needs no secret once its ``until`` has passed, and the
     ``password_logins`` lookup omits it.
   - >-
     Performance - tasks wait for fewer network round trips. With ``databases``, up to four databases are applied at a
     time, so they no longer commit in the order of their names. Results keep that order, and an apply needs no more
     connections than its planning.
+  - >-
+    Performance - exports, pg_access_info and temporary access requests read up to four databases at a time.
   - >-
     Performance - plans with thousands of column grants, reports with many passwords or databases, and pg_access_info
     without ``roles`` or ``tables`` take less time or memory.
@@ -230,39 +265,66 @@ minor_changes:
   - >-
     Plans - the row security policies that start or stop applying to a role through its memberships are named, also for
     temporary access. Their items in ``access_changes`` have no privileges.
-  - 'Plans - a declared privilege is flagged if it needs a USAGE that ``state: absent`` revokes.'
-  - Playbooks - the new ``apply`` playbook applies manifests with the variables that the checks read.
+  - >-
+    Plans - a declared privilege is flagged if it needs a USAGE that ``state: absent`` revokes.
+  - >-
+    Playbooks - the new ``apply`` playbook applies manifests with the variables that the checks read.
   - >-
     Retirements - the plan names the roles that lose the retired role's default privileges, unless those of the new
     owner give them the same.
-  - Retirements - if a manifest entry can give the admin login a missing privilege, the hint offers it before any SQL.
+  - >-
+    Retirements - if a manifest entry can give the admin login a missing privilege, the hint offers it before any SQL.
   - >-
     Starter project - the GitHub workflows no longer need ``setup-python`` or Git 2.38. Its README lists the remaining
     requirements.
 bugfixes:
-  - AWX - workflow jobs pass their check in the fork Ascender, which omits variables from its job lists.
-  - AWX - a failed request to the API is attributed to the token only for the statuses 401 and 403.
-  - Connections - all connections of a task go to the server that the first one reached.
-  - Connections - wherever a ``hostaddr`` selects the server, the output and the scripts name that address.
-  - Connections - a service with an empty item in ``port`` fails over to its other hosts.
-  - Directories - a truncated group that is neither mapped nor nested in a mapped one no longer fails the run.
-  - Expiries - an expiry no longer breaks the foreign key checks on the tables that the role owns.
-  - Expiries - adding ``until`` to INSERT on ``"*"`` also revokes the default privilege on sequences that it implied.
-  - Expiries - a lasting grant no longer relies on an expiring USAGE of PUBLIC.
+  - >-
+    Assertions - in ``pg_temporary_access``, a ``row_security`` assertion no longer covers the tables in an extension's
+    schema unless it names them, as in ``pg_role_reconcile``.
+  - >-
+    AWX - workflow jobs pass their check in the fork Ascender, which omits variables from its job lists.
+  - >-
+    AWX - a failed request to the API is attributed to the token only for the statuses 401 and 403.
+  - >-
+    Connections - all connections of a task go to the server that the first one reached.
+  - >-
+    Connections - wherever a ``hostaddr`` selects the server, the output and the scripts name that address.
+  - >-
+    Connections - a service with an empty item in ``port`` fails over to its other hosts.
+  - >-
+    Directories - a truncated group that is neither mapped nor nested in a mapped one no longer fails the run.
+  - >-
+    Expiries - an expiry no longer breaks the foreign key checks on the tables that the role owns.
+  - >-
+    Expiries - adding ``until`` to INSERT on ``"*"`` also revokes the default privilege on sequences that it implied.
+  - >-
+    Expiries - a lasting grant no longer relies on an expiring USAGE of PUBLIC.
   - >-
     Expiries - the summary no longer advises deleting an assertion, or a role that other entries would then grant
     access.
-  - Manifests - JSON with an escaped emoji is read, and a time zone offset such as ``+01:75`` is refused in a file.
+  - >-
+    Hints - the ``default_privileges`` entry in the warning ``public_on_future_objects`` quotes role names as YAML
+    requires.
+  - >-
+    Manifests - JSON with an escaped emoji is read, and a time zone offset such as ``+01:75`` is refused in a file.
   - >-
     Manifests - the error for an encoding other than UTF-8, a control character or an indenting tab names the file, the
     line and the cause.
-  - Plans - a plan file can have a byte order mark.
-  - Plans - one that leaves a database out no longer says that an override is unneeded.
-  - Retirements - an object that the role receives while the run is in progress is no longer dropped.
+  - >-
+    Plans - a plan file can have a byte order mark.
+  - >-
+    Plans - one that leaves a database out no longer says that an override is unneeded.
+  - >-
+    Retirements - an object that the role receives while the run is in progress is no longer dropped.
+  - >-
+    Retirements - a retirement, whether by an apply or by a script, no longer drops an object that another session
+    commits just before ``DROP OWNED``. Replace the scripts that you have saved but not run. A new script also fails if
+    an event trigger drops an object during ``DROP OWNED``, so disable such a trigger for it.
   - >-
     State store - after a restore into a server from the same image, records no longer refer to the roles that have
     their old OIDs.
-  - State store - a run that could not write to the store after its commit no longer reports those records as written.
+  - >-
+    State store - a run that could not write to the store after its commit no longer reports those records as written.
   - >-
     State store - the ``managed_password`` record of a login that no longer exists, as after an undo script, neither
     fails the drift check nor blocks a rotation. The next plan that needs approval deletes it.

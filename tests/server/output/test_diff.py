@@ -58,7 +58,7 @@ def test_diff_shows_no_password(db: Database) -> None:
     (diff,) = result.diff
     assert (diff["before"], diff["after"]) == (
         "roles:\n  - {name: r}\n",
-        'roles:\n  - {name: r, password: "(changed)"}\nstate_changes:\n  - record the password fingerprint of r\n',
+        'roles:\n  - {name: r, password: "(changed)"}\nstate_changes:\n  - "record the password fingerprint of r"\n',
     )
     assert result.sql == ["ALTER ROLE \"r\" PASSWORD '********'"]
     applied = db.reconcile(head % new, diff=True, **surplus.KEY)

@@ -16,10 +16,10 @@ trivial_section_name: trivial
 use_fqcn: true
 sections:
   - [major_changes, Major changes]
-  - [minor_changes, Minor changes]
   - [breaking_changes, Breaking changes]
   - [deprecated_features, Deprecated features]
   - [removed_features, Removed features]
   - [security_fixes, Security fixes]
+  - [minor_changes, Minor changes]
   - [bugfixes, Bugfixes]
   - [known_issues, Known issues]

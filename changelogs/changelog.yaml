@@ -375,9 +375,9 @@ releases:
         If you copied ``audit.yml`` from the audit guide, replace ``no_match`` with
         ``access_open`` in it.\n3. Install this version in all jobs at once, including
         the one that runs ``revoke_expired``.\n4. Run with ``--check``, and review
-        the plan and its warnings. A plan that 1.0.0 saved is stale if it involves
-        an\n   expiry, terminates sessions in one of the new ways, or has a name or
-        a comment that is now escaped for job logs.\n5. Apply that plan, even if the
+        the plan and its warnings. A plan that 1.0.0 saved is stale if its manifest
+        has an\n   ``until``, or if it terminates sessions in one of the new ways or has a
+        name or a comment that is now escaped for job logs.\n5. Apply that plan, even if the
         manifest is unchanged, and run the drift check.\n6. If you have run suggested
         SQL that created a role on PostgreSQL 16 or later, revoke the admin login's
         membership as\n   described under \"Security fixes\".\n"
@@ -396,9 +396,9 @@ releases:
         longer adds INHERIT and SET too.
       - Suggested SQL - on PostgreSQL 16 and later, a script that created a role let
         the admin login inherit its privileges, whatever that login's ``createrole_self_grant``.
-        If you have run one, check ``who_can -e role=ADMIN``, and have the admin login
-        run ``REVOKE name FROM CURRENT_USER`` for each role that it does not need.
-        It keeps ADMIN OPTION.
+        If you have run one, list the admin login's memberships with psql's ``\drg``.
+        For each role whose privileges it inherits but does not need, have it run
+        ``REVOKE name FROM CURRENT_USER``. It keeps ADMIN OPTION.
       - '``site.yml`` of the starter project and of the AWX guide - it ignored settings
         in the inventory, such as ``expected_system_identifier``. Replace your copy
         with ``examples/starter/site.yml`` or the one in ``docs/how-to/awx.md``, which

@@ -258,6 +258,19 @@ def gather_store_reads(count: int) -> None:
     _replace(store.Store, "_read", gather_and_read)
 
 
+def lose_store_after_first_read() -> None:
+    """Close the store's connection after its first read, and let no further login to it succeed."""
+    read = store.Store.read
+
+    def read_and_lose(self: Any, *args: Any) -> Any:
+        records = read(self, *args)
+        self.close()
+        self._database = "unreachable"
+        return records
+
+    _replace(store.Store, "read", read_and_lose)
+
+
 def stop_before_confirm() -> None:
     """Send the process SIGSTOP between the main commit and the state store's second write."""
     confirm = store.Store.confirm

@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
+from tests.support import patches
 from tests.support.harness import Database, paste
 from tests.support.other_databases import Others
 from tests.support.services import RDS, Imitation
@@ -111,6 +112,25 @@ def test_application_in_state_db_is_not_taken_for_a_store(db: Database) -> None:
         assert db.converge(declare("privilege", None), **admin).warnings == []
     finally:
         db.state.execute("DROP SCHEMA app CASCADE")
+
+
+def test_administrators_tables_in_state_db_are_not_taken_for_a_store(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    tables = "".join(f"CREATE TABLE public.t{number} (id serial);" for number in range(4))
+    db.state.execute(
+        f"CREATE ROLE dba SUPERUSER; SET ROLE dba; {tables} CREATE FUNCTION public.f() RETURNS int RETURN 1; RESET ROLE"
+    )
+    close_state_db(db)
+    try:
+        assert db.converge(declare("privilege", None), **admin).warnings == []
+    finally:
+        db.state.execute("DROP OWNED BY dba")
+
+
+def test_export_fails_if_the_store_is_lost_midway(db: Database) -> None:
+    db.converge({"roles": [{"name": "guest", "until": SOON}]})
+    lost = db.run_export(patch=patches.lose_store_after_first_read)
+    assert lost.error_code == "state_store_unusable" and "permanent" in lost.msg, lost
 
 
 def test_export_fails_if_a_store_cannot_be_ruled_out(db: Database) -> None:

@@ -206,7 +206,7 @@ class StoreStatus:
 
     Attributes:
         database: The value of ``state_db``.
-        reachable: Whether that database accepted the connection.
+        reachable: Whether that database accepted the connection, or the task has found the store there before.
         exists: Whether the state tables exist.
         read_problem: Why the store must not or cannot be read.
         password_record_problem: Why the login cannot tell which roles have a password fingerprint.

@@ -34,8 +34,8 @@ WHERE nspname = '{STORE_SCHEMA}' AND relname = '{VERSION_TABLE}'
 """
 
 # pg_shdepend is readable from every database, but has no names, and omits what the bootstrap superuser owns. A store
-# therefore shows as an administrator's function and tables, or as grants on a schema and tables that have no owner.
-# An ordinary role can forge neither.
+# therefore shows as an administrator's schema, function and tables, or as grants on a schema and tables that have
+# no owner. An ordinary role can forge neither.
 _TRACES = f"""
 WITH used AS (
     SELECT classid, objid, refobjid, deptype, bool_or(deptype = 'o') OVER (PARTITION BY classid, objid) AS has_owner
@@ -45,6 +45,7 @@ WITH used AS (
 SELECT EXISTS (
            SELECT FROM used JOIN pg_roles AS r ON r.oid = refobjid
            WHERE (rolsuper OR rolcreaterole OR rolname IN (session_user, current_user, %s))
+             AND r.oid IN (SELECT refobjid FROM used WHERE classid = 'pg_namespace'::regclass)
              AND (deptype = 'o' OR NOT has_owner)
            GROUP BY refobjid, deptype
            HAVING count(*) FILTER (WHERE classid = 'pg_class'::regclass) >= {len(REVIEWABLE_TABLES)}

@@ -76,6 +76,7 @@ class _Session:
         connection: None until it is needed.
         unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
         last_status: The status that the latest transaction found.
+        was_found: Whether any transaction of the task has found the state tables.
         others: The result of ``find_elsewhere``.
         history: The result of ``read_history``, until the task writes to the store.
         waiting: The reads that wait for the lock, and that the next reading transaction answers together.
@@ -87,6 +88,7 @@ class _Session:
         self.connection: Connection | None = None
         self.unavailable: StoreStatus | None = None
         self.last_status: StoreStatus | None = None
+        self.was_found = False
         self.others: OtherStores | None = None
         self.history: list[tuple[Any, ...]] | None = None
         self.waiting: deque[_Request] = deque()
@@ -188,7 +190,8 @@ class Store:
         except Failure as failure:
             self._managed.journal.signals.resume()  # Raises if the failure came from a signal.
             problem = failure.to_problem()
-            reachable = failure.code != UNUSABLE
+            # A store that is lost midway must not pass for a database that the login was never meant to use.
+            reachable = failure.code != UNUSABLE or self._session.was_found
             self._session.unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
             return [Records(self._session.unavailable)] * len(readers)
 
@@ -312,6 +315,7 @@ class Store:
                 db.connection, self._database, self._owner, db.settings.plan_for, cluster, defers_version=defers_version
             )
             self._session.last_status = status
+            self._session.was_found |= status.exists
             if writing:
                 _raise_problem(status.read_problem or status.write_problem)
             yield status

@@ -24,6 +24,7 @@ from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 from tests.support.new_service import NewService
+from tests.support.summaries import grant
 from tests.support.tenants import CAN_READ, READER, Tenants
 from tests.support.traffic import record_traffic
 
@@ -275,6 +276,19 @@ def test_databases_are_applied_through_a_pooler(db: Database, pooled: Pooled) ->
     assert tenants.select(CAN_READ) == tenants.names
     # No client left before its transaction had ended, so the pooler has kept its server connection.
     assert db.query("SELECT pid FROM pg_stat_activity WHERE datname = 't_a' AND state = 'idle'").count(before) == 1
+
+
+def test_databases_are_read_through_a_pooler_that_queues_transactions(db: Database, pooled: Pooled) -> None:
+    pooler = pooled(2)
+    tenants = Tenants(db, {})
+    tenant = {"grants": [grant("app", "SELECT", "s", "t", until="2099-01-01")]}
+    tenants.converge(READER, {"t_*": tenant})
+    with pooler.connect("pgbouncer") as console:
+        console.execute("SET max_user_connections = 3")
+        console.execute("SET query_wait_timeout = 20")
+    exported = db.run_export(databases=["t_*"], login_db=None, **pooler.options)
+    assert not exported.failed, exported
+    assert all("until" in exported.databases[name]["yaml"] for name in tenants.names)
 
 
 def test_database_is_not_created_through_a_pooler(db: Database, pooled: Pooled) -> None:

@@ -47,6 +47,7 @@ class Channel:
         opening: What the next batch must begin with.
         is_rolling_back: Whether the response to a ROLLBACK is yet to be read.
         has_begun: Whether the server has confirmed the beginning of the latest transaction.
+        is_pooled: Whether that transaction ran through a connection pooler.
         privileges: The privileges for restricted queries that the latest transaction had when it began. Until then,
             they are those of the connection from which this one was opened.
     """
@@ -54,6 +55,7 @@ class Channel:
     opening: Opening | None = None
     is_rolling_back: bool = False
     has_begun: bool = False
+    is_pooled: bool = False
     privileges: frozenset[str] = frozenset()
 
 

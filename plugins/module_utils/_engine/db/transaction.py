@@ -83,8 +83,7 @@ class Transaction:
     def is_pooled(self) -> bool:
         """Return whether it runs through a connection pooler, which begins it if necessary."""
         self._begin_now()
-        # A pooler invents the process ID that it announces to a client.
-        return self.process != self._connection.info.backend_pid
+        return get_channel(self._connection).is_pooled
 
     def _begin_now(self) -> None:
         if not self.process:
@@ -117,7 +116,10 @@ class Transaction:
         self._writable = read_only == b"off"
         self.process = int(process)
         privileges = frozenset(name for name, value in zip(PRIVILEGES, granted) if value == b"t")
-        get_channel(self._connection).privileges = privileges
+        channel = get_channel(self._connection)
+        channel.privileges = privileges
+        # A pooler invents the process ID that it announces to a client.
+        channel.is_pooled = self.process != self._connection.info.backend_pid
 
     def _explain(self, failure: Failure) -> Failure:
         session_role = self._settings.session_role

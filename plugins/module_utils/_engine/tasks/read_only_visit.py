@@ -17,6 +17,7 @@ from typing import TypeVar
 from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
+from ..db.batch import get_channel
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
 from ..db.journal import Journal
@@ -43,7 +44,12 @@ def visit_read_only(
         Failure: The server is no longer reachable.
     """
     visits = [Visit(db.journal, store, partial(_connect, db, cluster, each), function) for each in databases]
-    return {each.name: result for each, result in zip(databases, read_databases(db, visits))}
+    if get_channel(db.connection).is_pooled and store.probe().exists:
+        # A pooler queues what exceeds its limits, so the visits could take every connection and wait for the store.
+        results = [result for visit in visits for result in read_databases(db, [visit])]
+    else:
+        results = read_databases(db, visits)
+    return {each.name: result for each, result in zip(databases, results)}
 
 
 @contextmanager

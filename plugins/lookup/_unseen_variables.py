@@ -44,14 +44,21 @@ from typing import Any
 
 from ansible import context
 from ansible.errors import AnsibleError
+from ansible.parsing.vault import is_encrypted_file
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._templates import list_templates
+from jinja2 import Environment, TemplateSyntaxError, nodes
 
 _IMPORTS = ("import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook")
 
 _HINT = (
     "Hint: Move them to the inventory, or to group_vars or host_vars next to the inventory. "
     "Rename any that are meant for something else."
+)
+
+#: Names that usually mean something else next to a playbook, and that select no server, manifest or safeguard.
+_COMMON_NAMES = frozenset(
+    {"ca_cert", "dest", "group", "playbook_dir", "role", "roles", "schemas", "ssl_rootcert", "table"}
 )
 
 _NOT_SET = object()
@@ -72,7 +79,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             theirs = _read_host_variables(variables, directory)
             unseen = [
                 name
-                for name in sorted(_add_references(terms, variables) & theirs.keys())
+                for name in sorted((_add_references(terms, variables) - _COMMON_NAMES) & theirs.keys())
                 # The vars of an import outrank those of the host in either directory.
                 if _agree(name, ours, variables) and not _agree(name, ours, theirs)
             ]
@@ -84,30 +91,32 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         return [*lines, _HINT] if lines else []
 
     def _list_importers(self, playbook: str) -> Iterator[str]:
-        """Yield the directories of the playbooks that lead from this one to the collection's, or may do so."""
+        """Yield the directories of the playbooks that lead from this one to the collection's."""
         directory = os.path.dirname(playbook)
         for entry in self._loader.load_from_file(playbook):
             for name in [entry[key] for key in _IMPORTS if key in entry]:
                 path = os.path.join(directory, name)
                 nested = list(self._list_importers(path)) if os.path.isfile(path) else []
-                if nested or "{{" in name or re.search(r"pg_access[./]reconcile[./]", name):
+                if nested or re.search(r"pg_access[./]reconcile[./]", name):
                     yield from (os.path.normpath(directory), *nested)
 
 
 def _read_host_variables(variables: Mapping[str, Any], directory: str) -> Mapping[str, Any]:
     """Return the unevaluated variables that the current host has for a play in a directory, without the play's own.
 
-    Files that cannot be read are skipped, because a drift check is meant to run without the Vault password.
+    Vaulted files are skipped. A drift check may lack their password, and Ansible would mask all their values in
+    its output.
     """
     manager = copy(variables["hostvars"]._variable_manager)
     loader = variables["hostvars"]._loader
     manager._loader = copy(loader)
     manager._loader.set_basedir(directory)
 
-    def load_if_readable(*args: Any, **kwargs: Any) -> Any:
+    def load_if_readable(path: str, *args: Any, **kwargs: Any) -> Any:
         try:
-            return loader.load_from_file(*args, **kwargs)
-        except AnsibleError:
+            with open(path, "rb") as file:
+                return None if is_encrypted_file(file) else loader.load_from_file(path, *args, **kwargs)
+        except (AnsibleError, OSError):
             return None
 
     manager._loader.load_from_file = load_if_readable
@@ -119,22 +128,27 @@ def _read_host_variables(variables: Mapping[str, Any], directory: str) -> Mappin
 
 
 def _add_references(names: Iterable[str], variables: Mapping[str, Any]) -> set[str]:
-    """Return the names, and the words in their templates that can be further variables."""
+    """Return the names, and those of the variables that their templates refer to."""
     found: set[str] = set()
     waiting = set(names)
     while waiting:
         found |= waiting
-        templates = " ".join(list_templates([variables.get(name) for name in waiting]))
-        code = " ".join(re.findall(r"{[{%].*?[%}]}", templates, re.DOTALL))
-        # Strings and attributes are not variables.
-        waiting = set(re.findall(r"""'[^']*'|"[^"]*"|\.\w+|(\w+)""", code)) - found
+        templates = list_templates([variables.get(name) for name in waiting])
+        waiting = {name for template in templates for name in _list_names(template)} - found
     return found
 
 
+def _list_names(template: str) -> list[str]:
+    try:
+        return [node.name for node in Environment(autoescape=True).parse(template).find_all(nodes.Name)]
+    except TemplateSyntaxError:  # Evaluating the variable reports that, without its value.
+        return []
+
+
 def _agree(name: str, first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
-    """Return whether a variable has the same unevaluated value in both mappings, or is in neither."""
+    """Return whether a variable has the same unevaluated value in both mappings, or that cannot be told."""
     values = first.get(name, _NOT_SET), second.get(name, _NOT_SET)
     try:
         return values[0] is values[1] or bool(values[0] == values[1])
     except AnsibleError:  # A comparison decrypts vaulted strings.
-        return False
+        return True

@@ -341,6 +341,27 @@ def test_variables_that_make_no_difference_can_stay_next_to_the_playbook(db: Dat
     assert played.status == 0 and "No drift" in played.output, played.output
 
 
+def test_variables_of_other_plays_neither_stop_nor_mask_a_playbook(db: Database, tmp_path: Path) -> None:
+    variables = {
+        "login_db": db.name,
+        "manifest": "{{ 'access.yml' if playbook_dir else lookup('ansible.builtin.ini', 'file', section='db') }}",
+    }
+    files = {
+        "site.yml": [{"import_playbook": "web/site.yml"}, {"import_playbook": "pg_access.reconcile.check_drift"}],
+        "inventory/hosts.yml": {"all": {"vars": variables}},
+        "group_vars/all/main.yml": {"section": "web", "ca_cert": "nginx.pem"},
+        "group_vars/all/vault.yml": VaultLib().encrypt(f"other: {db.name}", VaultSecret(b"known")),
+        "web/site.yml": [{"import_playbook": "{{ 'prod' }}.yml"}],
+        "web/prod.yml": [{"hosts": "localhost", "gather_facts": False}],
+        "web/group_vars/all.yml": {"login_user": "www"},
+        "password": b"known",
+    }
+    create_project(db, tmp_path, files)
+    played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml", "--vault-password-file", "password")
+    assert played.status == 0 and "No drift" in played.output and db.name in played.output, played.output
+    assert "REDACTED" not in played.output
+
+
 def test_inventory_can_share_its_variables_with_the_playbook(db: Database, tmp_path: Path) -> None:
     variables = {"login_db": db.name, "manifest": "access.yml", "passwords": {"ann": Vaulted(MARKER)}}
     drift = {"import_playbook": "pg_access.reconcile.check_drift", "vars": {"passwords": {}}}

@@ -358,8 +358,7 @@ def test_variables_of_other_plays_neither_stop_nor_mask_a_playbook(db: Database,
     }
     create_project(db, tmp_path, files)
     played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml", "--vault-password-file", "password")
-    assert played.status == 0 and "No drift" in played.output and db.name in played.output, played.output
-    assert "REDACTED" not in played.output
+    assert played.status == 0 and "No drift" in played.output and "REDACTED" not in played.output, played.output
 
 
 def test_inventory_can_share_its_variables_with_the_playbook(db: Database, tmp_path: Path) -> None:

@@ -80,6 +80,7 @@ def test_blank_plan_does_not_skip_the_approval(db: Database, tmp_path: Path, bla
 
 
 def test_playbook_verifies_the_server_with_ca_cert(server: Cluster, runner: Runner, tmp_path: Path) -> None:
+    # pylint: disable=used-before-assignment
     with (
         servers.create_certificate() as (right, settings),
         servers.create_certificate() as (wrong, _settings),

@@ -56,9 +56,9 @@ def hold_up(tenants: Tenants, name: str) -> Connection:
     return session
 
 
-def start(tenants: Tenants, tenant: Any = TENANT, **options: Any) -> Background:
+def start(tenants: Tenants, tenant: Any = None, **options: Any) -> Background:
     return tenants.db.start_reconcile(
-        READER, databases={"t_*": tenant}, login_db=None, lock_timeout=600, **tenants.admin, **options
+        READER, databases={"t_*": tenant or TENANT}, login_db=None, lock_timeout=600, **tenants.admin, **options
     )
 
 

@@ -85,7 +85,7 @@ class RetiredDefaults:
         owner = self._new_owners.get(creator)
         if owner is None:
             return ()
-        acls = [find_layer_acl((owner, each, kind), self._new, self._version) for each in {schema, None}]
+        acls = [find_layer_acl((owner, each, kind), self._new, self._version) for each in dict.fromkeys((schema, None))]
         return [(entry, option or entry.grantee == owner) for acl in acls for entry, option in acl.entries.items()]
 
 

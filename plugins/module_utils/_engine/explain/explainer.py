@@ -209,7 +209,7 @@ class Explainer:
     ) -> None:
         index = group_by(routes, lambda pair: pair[0].holder)
         for compared in objects:
-            for owner in {compared.old_owner, compared.new_owner}:
+            for owner in dict.fromkeys((compared.old_owner, compared.new_owner)):
                 if owner is not None:
                     for route, collector in index.get(owner, ()):
                         self._add_ownership(collector, compared, route)

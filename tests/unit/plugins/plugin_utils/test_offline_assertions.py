@@ -85,7 +85,7 @@ def test_names_under_except_need_no_server() -> None:
 
 def test_text_can_come_from_a_lookup() -> None:
     class UnsafeText(str):
-        def __str__(self) -> str:
+        def __str__(self) -> str:  # pylint: disable=invalid-str-returned
             return self
 
     assert failed_assertions({"a.yml": UnsafeText(MANIFEST)}) == []

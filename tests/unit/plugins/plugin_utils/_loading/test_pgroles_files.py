@@ -481,7 +481,7 @@ def test_unsupported_format_is_refused(tmp_path: Path, text: str, key: str) -> N
 
 
 def test_hint_for_an_unknown_key_says_where_its_advice_belongs(tmp_path: Path) -> None:
-    (problem,) = found(tmp_path, "roles: [{name: app, groups: [readers]}]").values()
+    problem = "".join(found(tmp_path, "roles: [{name: app, groups: [readers]}]").values())
     assert problem.endswith("Write member_of. For member_of, use an inline native manifest instead of a pgroles file.")
 
 

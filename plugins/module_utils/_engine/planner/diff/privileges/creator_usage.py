@@ -12,7 +12,7 @@ grants nothing, but leaves an owner the USAGE that it has.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime, timezone
@@ -154,8 +154,9 @@ class _UsageFinder:
         """Return until when a role inherits from each role, including itself and PUBLIC."""
         if role not in self._groups:
             ends = self._groups[role] = {role: _NEVER, PUBLIC_OID: _NEVER}
-            pending = [role]
-            for member in pending:  # The list is also the queue of the search.
+            pending = deque([role])
+            while pending:
+                member = pending.popleft()
                 for group in self._authority.find_direct_groups(member, "inherit"):
                     end = min(ends[member], self._membership_ends.get((group, member), _NEVER))
                     if group not in ends or ends[group] < end:

@@ -70,9 +70,7 @@ class Traces(NamedTuple):
 
 
 def read_traces(db: Database, status: StoreStatus, state_owner: str | None) -> Traces:
-    """Return the traces of the store, or none if it is reachable. ``db`` must not have an open transaction."""
-    if status.reachable:
-        return Traces()
+    """Return the traces of the store, which is unreachable. ``db`` must not have an open transaction."""
     with db.read_only():
         database = list_databases(db.connection).get(status.database)
         if database is None:

@@ -78,6 +78,7 @@ class _Session:
         last_status: The status that the latest transaction found.
         was_found: Whether any transaction of the task has found the state tables.
         others: The result of ``find_elsewhere``.
+        traces: The result of ``read_traces``.
         history: The result of ``read_history``, until the task writes to the store.
         waiting: The reads that wait for the lock, and that the next reading transaction answers together.
     """
@@ -90,6 +91,7 @@ class _Session:
         self.last_status: StoreStatus | None = None
         self.was_found = False
         self.others: OtherStores | None = None
+        self.traces: Traces | None = None
         self.history: list[tuple[Any, ...]] | None = None
         self.waiting: deque[_Request] = deque()
 
@@ -155,7 +157,7 @@ class Store:
     def forget(self) -> None:
         """Discard what earlier transactions have found out, so that the next use checks everything again."""
         with self._session.lock:
-            self._session.unavailable = self._session.last_status = self._session.others = None
+            self._session.unavailable = self._session.last_status = self._session.others = self._session.traces = None
 
     def read(self, state: Snapshot | None = None) -> Records:
         """Return the current records. If the store is unusable, they are empty and their status says why.
@@ -207,8 +209,14 @@ class Store:
             return self._session.others
 
     def read_traces(self) -> Traces:
-        """Look for the store from outside, if it is unreachable. The managed database must not be in a transaction."""
-        return read_traces(self._managed, self.probe(), self._owner)
+        """Look for an unreachable store from outside, once. The managed database must not be in a transaction."""
+        status = self.probe()
+        if status.reachable:
+            return Traces()
+        with self._session.lock:
+            if self._session.traces is None:
+                self._session.traces = read_traces(self._managed, status, self._owner)
+            return self._session.traces
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first. The reports of a task share one read.

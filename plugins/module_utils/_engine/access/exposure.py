@@ -22,9 +22,6 @@ from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 
-#: The privileges whose use row security restricts.
-ROW_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE")
-
 #: By the OID of a restricted table, the roles that get around its restriction. A role is listed for only one table.
 Exposure = dict[int, RoleSet]
 

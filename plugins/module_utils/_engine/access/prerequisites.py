@@ -15,30 +15,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
 
-from ..model.code_use import Clause, RelationCall, RowPolicy, RowSecurity
+from ..model.code_use import Clause, RelationCall, RowSecurity
 from ..model.not_read import require
 from ..model.object_id import ObjectId
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .obstacles import NO_POLICY, Obstacle
+from .policies import CLAUSES, PolicyClause, list_policy_clauses
 from .role_sets import IMMEDIATE, RoleSet
 from .view_access import ViewAccess
 
 #: The maximum nesting depth to which views, policies and functions are followed.
 _MAX_DEPTH = 100
-
-#: The policy clauses that each command evaluates. The first one determines whether a policy admits any row.
-_CLAUSES = {"SELECT": ("using",), "INSERT": ("check",), "UPDATE": ("using", "check"), "DELETE": ("using",)}
-
-
-class _PolicyClause(NamedTuple):
-    """One clause of a row security policy, with the roles that are subject to it."""
-
-    policy: RowPolicy
-    clause: Clause
-    subjects: RoleSet
 
 
 class Prerequisites:
@@ -119,7 +108,7 @@ class Prerequisites:
         yield from self.check_calls(table, privilege)
         yield from self._check_foreign_keys(table, privilege)
         security = self._code.row_security.get(table.item.oid)
-        if security is not None and privilege in _CLAUSES:
+        if security is not None and privilege in CLAUSES:
             yield from self._check_row_security(table, security, privilege, view_owner)
 
     def _check_foreign_keys(self, table: LocatedObject, privilege: str) -> Iterator[Obstacle]:
@@ -144,15 +133,16 @@ class Prerequisites:
         self, table: LocatedObject, security: RowSecurity, privilege: str, view_owner: RoleSet | None
     ) -> Iterator[Obstacle]:
         exempt = self._roles.find_bypassing(table.group.owner, forced=security.forced)
-        for position, clause_name in enumerate(_CLAUSES[privilege]):
-            clauses = self._list_clauses(security, privilege, clause_name, exempt)
+        applied = list_policy_clauses(self._roles, security.policies, exempt, [privilege])
+        for position, clause_name in enumerate(CLAUSES[privilege]):
+            clauses = [each for each in applied if each.name == clause_name]
             admitted, always_admitted = _find_admitted(clauses)
             if position == 0:
                 without_policy = self.lookup.find_failing(exempt | admitted, view_owner)
                 message = f"no row security policy on {table.label} permits it"
                 yield Obstacle(NO_POLICY, message, without_policy, raises=privilege == "INSERT")
 
-            for policy, clause, subjects in clauses:
+            for policy, _command, _name, clause, subjects in clauses:
                 if policy.permissive:
                     # The planner reduces "true OR ..." to true.
                     evaluating = subjects & ~always_admitted
@@ -162,20 +152,6 @@ class Prerequisites:
                 affected = self.lookup.find_failing(~evaluating, view_owner)
                 for obstacle in self._check_clause(clause, f"policy {policy.name}", view_owner):
                     yield obstacle._replace(roles=obstacle.roles & affected, absolute=False)
-
-    def _list_clauses(
-        self, security: RowSecurity, command: str, clause_name: str, exempt: RoleSet
-    ) -> list[_PolicyClause]:
-        """Return the USING or the WITH CHECK clauses of the policies for a command."""
-        clauses = []
-        for policy in security.policies:
-            clause = getattr(policy, clause_name)
-            if command not in policy.commands or clause is None:
-                continue
-            # A policy applies to the members of its roles only if they inherit.
-            subjects = self._roles.reach(IMMEDIATE, self._roles.collect(policy.roles))
-            clauses.append(_PolicyClause(policy, clause, subjects & ~exempt))
-        return clauses
 
     def _check_clause(self, clause: Clause, caller: str, view_owner: RoleSet | None) -> Iterator[Obstacle]:
         for function in clause.functions:
@@ -204,10 +180,10 @@ def _describe_caller(call: RelationCall) -> str:
     return f"{caller_type} {call.caller_name}"
 
 
-def _find_admitted(clauses: Iterable[_PolicyClause]) -> tuple[RoleSet, RoleSet]:
+def _find_admitted(clauses: Iterable[PolicyClause]) -> tuple[RoleSet, RoleSet]:
     """Return the roles that have a permissive policy, and those that have one that is always true."""
     admitted = always_admitted = 0
-    for policy, clause, subjects in clauses:
+    for policy, _command, _name, clause, subjects in clauses:
         if policy.permissive:
             admitted |= subjects
             if clause.always_true:

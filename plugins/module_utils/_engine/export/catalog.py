@@ -13,8 +13,9 @@ from collections.abc import Mapping, Set
 from dataclasses import replace
 from typing import Any
 
-from ..access.exposure import ROW_PRIVILEGES, Exposures
+from ..access.exposure import Exposures
 from ..access.grants import TABLE_KINDS, Grants
+from ..access.policies import ROW_PRIVILEGES
 from ..access.role_sets import IMMEDIATE, PUBLIC_BIT
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
 from ..catalog.cluster import query_settings, read_cluster

@@ -13,8 +13,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ...access.exposure import ROW_PRIVILEGES, Exposure, Exposures
+from ...access.exposure import Exposure, Exposures
 from ...access.grants import TABLE_KINDS, GroupKey
+from ...access.policies import ROW_PRIVILEGES
 from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits, split_roles
 from ...access.view_access import UPDATABLE_BITS
 from ...common.findings import Finding, join_names, sort_findings

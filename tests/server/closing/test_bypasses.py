@@ -121,6 +121,7 @@ def test_guard_agrees_with_the_columns_that_a_login_gets(db: Database, admin: di
     [
         "ALTER ROLE ann BYPASSRLS",
         "GRANT owner TO ann",
+        "ALTER POLICY own ON s.t USING (true); CREATE POLICY signed ON s.t AS RESTRICTIVE WITH CHECK (id > 0)",
         "CREATE POLICY every ON s.t TO ann USING (true)",
         "CREATE POLICY every ON s.t TO editors USING (true); GRANT editors TO ann",
     ],

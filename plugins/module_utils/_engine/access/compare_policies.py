@@ -20,6 +20,7 @@ from ..model.code_use import RowPolicy
 from .changes import AccessChange, ChangeCollector, Transition, find_ignored
 from .effective import EffectiveAccess
 from .object_lookup import LocatedObject
+from .policies import list_policy_clauses
 from .role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet, Users
 
 
@@ -85,7 +86,9 @@ def _find_unaffected(before: EffectiveAccess, after: EffectiveAccess) -> RoleSet
 
 def _find_subjects(access: EffectiveAccess, policy: RowPolicy, exempt: RoleSet) -> Users:
     """Return the roles that a policy applies to, and those that can SET ROLE to one of them."""
-    subjects = access.roles.reach(IMMEDIATE, access.roles.collect(policy.roles)) & ~exempt
+    subjects = 0
+    for clause in list_policy_clauses(access.roles, [policy], exempt):
+        subjects |= clause.subjects
     return Users(subjects, access.roles.find_acting(subjects))
 
 
@@ -94,7 +97,7 @@ def _find_unrestricted(access: EffectiveAccess, table: LocatedObject, policy: Ro
     holders = 0
     located = access.lookup.find_relation(table.item.oid)
     if located is not None:
-        for command in policy.commands:
+        for command in {clause.command for clause in list_policy_clauses(access.roles, [policy], 0)}:
             holders |= access.lookup.find_permitted(IMMEDIATE, located, command)
     holders &= ~excluded
     return Users(holders, access.roles.find_acting(holders))

@@ -14,12 +14,12 @@ only that table's policies. The bodies of functions are not analyzed.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 
-from ..model.code_use import RowPolicy
 from ..model.row_sources import RowSources, ViewColumns, follow
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
+from .policies import CLAUSES, PolicyClause, list_policy_clauses
 from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 
 #: By the OID of a restricted table, the roles that get around its restriction. A role is listed for only one table.
@@ -152,30 +152,33 @@ class Exposures:
                     return True
         return False
 
-    def _list_policies(self, table: LocatedObject, privilege: str) -> Iterator[tuple[RowPolicy, RoleSet, bool]]:
-        """Yield a table's policies for a privilege, each with its roles and whether it accepts every row."""
-        for policy in self._links.row_security[table.item.oid].policies:
-            if privilege in policy.commands:
-                clauses = {"INSERT": [policy.check], "UPDATE": [policy.using, policy.check]}.get(privilege)
-                is_true = all(clause and clause.always_true for clause in clauses or [policy.using])
-                yield policy, self._roles.reach(IMMEDIATE, self._roles.collect(policy.roles)), is_true
+    def _list_clauses(self, table: LocatedObject, privilege: str) -> tuple[RoleSet, list[PolicyClause]]:
+        """Return the roles that bypass a table's row security, and the clauses to which the others are subject."""
+        security = self._links.row_security.get(table.item.oid)
+        if security is None:
+            return EVERY_ROLE, []
+        exempt = self._roles.find_bypassing(table.group.owner, forced=security.forced)
+        return exempt, list_policy_clauses(self._roles, security.policies, exempt, [privilege])
 
     def _find_unrestricted(self, table: LocatedObject, privilege: str) -> RoleSet:
         """Return the roles for which a table's own row security, if any, accepts every row."""
-        security = self._links.row_security.get(table.item.oid)
-        if security is None:
-            return EVERY_ROLE
-        accepted = limited = 0
-        for policy, roles, is_true in self._list_policies(table, privilege):
-            accepted |= roles if policy.permissive and is_true else 0
-            limited |= roles if not (policy.permissive or is_true) else 0
-        return self._roles.find_bypassing(table.group.owner, forced=security.forced) | (accepted & ~limited)
+        exempt, clauses = self._list_clauses(table, privilege)
+        accepted = dict.fromkeys(CLAUSES[privilege], 0)
+        unrestricted = EVERY_ROLE
+        for each in clauses:
+            if each.policy.permissive and each.clause.always_true:
+                accepted[each.name] |= each.subjects
+            elif not (each.policy.permissive or each.clause.always_true):
+                unrestricted &= ~each.subjects
+        for roles in accepted.values():
+            unrestricted &= roles
+        return exempt | unrestricted
 
     def _find_restricted(self, table: LocatedObject, privilege: str) -> RoleSet:
         """Return the roles that get only some rows. Those with neither a policy nor the privilege do not count."""
         roles = self.lookup.find_permitted(IMMEDIATE, table, privilege)
-        for _policy, subjects, _is_true in self._list_policies(table, privilege):
-            roles |= subjects
+        for each in self._list_clauses(table, privilege)[1]:
+            roles |= each.subjects
         return roles & ~self._find_unrestricted(table, privilege)
 
     def _find_exceeded(self, table: LocatedObject, owner: RoleSet, privilege: str) -> RoleSet:
@@ -184,12 +187,12 @@ class Exposures:
             return EVERY_ROLE
         exceeded = 0
         has_rows = False
-        for policy, roles, is_true in self._list_policies(table, privilege):
-            if policy.permissive and owner & roles:
+        for each in self._list_clauses(table, privilege)[1]:
+            if each.policy.permissive and owner & each.subjects:
                 has_rows = True
-                exceeded |= ~roles
-            elif not (policy.permissive or is_true or owner & roles):
-                exceeded |= roles
+                exceeded |= ~each.subjects
+            elif not (each.policy.permissive or each.clause.always_true or owner & each.subjects):
+                exceeded |= each.subjects
         return exceeded if has_rows else 0
 
     # ---- hidden columns

@@ -51,6 +51,7 @@ ROW_CASES = {
         " CREATE VIEW s.v AS TABLE p.c",
         ["s.v"],
     ),
+    "constant": ("CREATE VIEW s.v AS SELECT pg_total_relation_size('s.t')", []),
     "parent": ("CREATE TABLE s.v (note text); ALTER TABLE s.t INHERIT s.v", ["s.v"]),
 }
 

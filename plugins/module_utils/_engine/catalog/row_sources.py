@@ -9,40 +9,79 @@
 from __future__ import annotations
 
 import json
+import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from typing import NamedTuple
 
-from ..db.queries import Reader
-from ..model.row_sources import Column, RowSources, ViewColumns
+from ..common.failure import Failure
+from ..db.queries import Reader, Rows
+from ..model.row_sources import WHOLE_ROW, Column, RowSources, Rule, Use, ViewColumns
 from .code_use import POLICIES, ROW_SECURITY, decode_row_security
-from .rules import MENTIONS, SECURITY_INVOKER
+from .rules import MENTIONS, RANGE_TABLE_PARTS, SECURITY_INVOKER, SOURCES
 
-_IS_NEEDED = "(%s OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))"
-
-# A view with security_invoker gives its readers nothing, so it matters only as the source of another relation. Most
-# views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
+# Most views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
 _VIEWS = f"""
 WITH options AS (
     SELECT reloptions, {SECURITY_INVOKER} AS is_invoker
-    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v' AND {_IS_NEEDED}) AS c OFFSET 0
+    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v') AS c OFFSET 0
 )
-SELECT json_agg(json_build_array(c.oid::int8, o.is_invoker IS TRUE, ARRAY(
-    SELECT DISTINCT d.refobjid::int8 FROM pg_depend AS d WHERE {MENTIONS} AND d.refobjid <> c.oid
-)))::text
+SELECT json_agg(json_build_array(
+    c.oid::int8, c.relowner::int8, c.relkind = 'm', o.is_invoker IS TRUE, {SOURCES}::int8[]
+))::text
 FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
 LEFT JOIN options AS o ON o.reloptions = c.reloptions
-WHERE c.oid >= 16384 AND c.relpersistence <> 't' AND {_IS_NEEDED}
-  AND (o.is_invoker IS NOT TRUE OR EXISTS (
-      SELECT FROM pg_depend
-      WHERE refclassid = 'pg_class'::regclass AND refobjid = c.oid
-        AND classid = 'pg_rewrite'::regclass AND objid <> r.oid
-  ))
+WHERE c.oid >= 16384 AND c.relpersistence <> 't'
 """
 
-_PARENTS = f"""
+# The privileges that a rule needs on each relation. From PostgreSQL 16, they are in a list after the range table.
+_USES = f"""(
+    SELECT json_agg(json_build_array(
+        split_part(part, ' ', 1)::int8, split_part(split_part(part, ' :requiredPerms ', 2), '}}', 1)
+    ))::text
+    FROM {RANGE_TABLE_PARTS} AND (strpos(part, ' :perminfoindex ') = 0 OR strpos(part, ' :requiredPerms ') > 0)
+)"""
+
+_PERMISSIONS = re.compile(
+    r"(\d+) :checkAsUser \d+ :selectedCols \(b([ \d]*)\) :insertedCols \(b([ \d]*)\) :updatedCols \(b([ \d]*)\)"
+)
+
+#: A query tree adds this to the number of a column, to make room for the system columns.
+_COLUMN_OFFSET = 7
+
+#: The bits of requiredPerms (parsenodes.h).
+_PRIVILEGE_BITS = {"SELECT": 2, "INSERT": 1, "UPDATE": 4, "DELETE": 8}
+
+_RULE_COMMAND = "CASE r.ev_type WHEN '2' THEN 'UPDATE' WHEN '3' THEN 'INSERT' ELSE 'DELETE' END"
+
+# The third column says whether one of the rule's actions is a SELECT, whose rows go to the client.
+_RULES = f"""
+SELECT r.ev_class::int8, {_RULE_COMMAND}, r.ev_action::text ~ '(^[(]|[}}] )[{{]QUERY :commandType 1 ', {_USES}
+FROM pg_rewrite AS r JOIN pg_class AS c ON c.oid = r.ev_class
+WHERE r.ev_type <> '1' AND c.oid >= 16384 AND c.relpersistence <> 't'
+"""
+
+# A trigger's function writes as the current user, unless it is SECURITY DEFINER.
+_REPLACED = f"""
+SELECT r.ev_class::int8, {_RULE_COMMAND} FROM pg_rewrite AS r
+WHERE r.ev_type <> '1' AND r.is_instead AND r.ev_qual::text = '<>'
+UNION
+SELECT t.tgrelid::int8, e.command FROM pg_trigger AS t JOIN pg_proc AS p ON p.oid = t.tgfoid AND NOT p.prosecdef
+JOIN (VALUES (4, 'INSERT'), (8, 'DELETE'), (16, 'UPDATE')) AS e(bit, command) ON t.tgtype & e.bit <> 0
+WHERE t.tgtype & 64 <> 0
+"""
+
+# PostgreSQL does not promise a format for query trees, so one with a known meaning is read along with the others.
+_SAMPLE = f"""
+SELECT 'pg_authid'::regclass::int8, {SOURCES}::int8[], {_USES}
+FROM pg_rewrite AS r WHERE r.ev_class = 'pg_shadow'::regclass
+"""
+
+_PARENTS = """
 SELECT json_agg(json_build_array(inhrelid::int8, inhparent::int8))::text
 FROM pg_inherits JOIN pg_class AS c ON c.oid = inhrelid
-WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't' AND {_IS_NEEDED}
+WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
+  AND (%s OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))
 """
 
 # pg_depend has no row for a reference to a whole row. The stored query marks it as column 0 in selectedCols, which is
@@ -66,26 +105,71 @@ WHERE r.ev_class = ANY(%s::oid[]) AND r.ev_type = '1'
 """
 
 
+class _View(NamedTuple):
+    oid: int
+    owner: int
+    is_materialized: bool
+    is_invoker: bool
+    sources: list[int]
+
+
 def query_row_sources(*, needed: bool = True, hides_columns: bool = False) -> Reader[RowSources]:
-    """Return the links between relations if they are ``needed``, and a table has row security or a hidden column."""
+    """Return the links between relations if they are ``needed``, or if the manifest hides a column.
+
+    Raises:
+        Failure: The server stores its queries in an unknown format.
+    """
     if not (needed or hides_columns):
         return RowSources()
-    secured, policies, ((views,),), ((inheritance,),) = yield [
-        (ROW_SECURITY, ()),
-        (POLICIES, ()),
-        (_VIEWS, (hides_columns, hides_columns)),
+    secured, policies, ((views,),), rules, replaced, sample, ((inheritance,),) = yield [
+        *((query, ()) for query in (ROW_SECURITY, POLICIES, _VIEWS, _RULES, _REPLACED, _SAMPLE)),
         (_PARENTS, (hides_columns,)),
     ]
-    definitions = json.loads(views or "[]")
+    _check_format(*sample[0])
+    definitions = [_View(*row) for row in json.loads(views or "[]")]
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
     return RowSources(
         row_security=decode_row_security(secured, policies, ()),
-        sources={view: sources for view, _is_invoker, sources in definitions},
-        invokers=frozenset(view for view, is_invoker, _sources in definitions if is_invoker),
+        sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in definitions},
+        owners={view.oid: view.owner for view in definitions},
+        invokers=frozenset(view.oid for view in definitions if view.is_invoker),
+        materialized=frozenset(view.oid for view in definitions if view.is_materialized),
+        rules=tuple(_decode_rules(rules)),
+        replaced=frozenset(replaced),
         parents=dict(parents),
     )
+
+
+def _check_format(table: int, sources: list[int], uses: str | None) -> None:
+    """Check that the query of pg_shadow is understood to read some columns of pg_authid, which is ``table``."""
+    decoded = [(use.privilege, WHOLE_ROW in use.columns) for use in _decode_uses(uses) if use.relation == table]
+    if table not in sources or decoded != [("SELECT", False)]:
+        raise Failure(
+            "not_supported",
+            "cannot tell which tables the views read, because this server stores queries in an unknown format",
+            hint="Upgrade this collection, or report the server's version.",
+        )
+
+
+def _decode_rules(rows: Rows) -> Iterator[Rule]:
+    for relation, command, returns_rows, uses in rows:
+        for use in _decode_uses(uses):
+            # OLD and NEW count as reading the rule's own relation.
+            if returns_rows or (use.relation, use.privilege) != (relation, "SELECT"):
+                yield Rule(relation, command, use)
+
+
+def _decode_uses(text: str | None) -> Iterator[Use]:
+    """Yield the uses in a value of ``_USES``. A form that is not understood counts as every use of the relation."""
+    for relation, permissions in json.loads(text or "[]"):
+        match = _PERMISSIONS.match(permissions)
+        columns = dict(zip(_PRIVILEGE_BITS, match.groups()[1:])) if match else {}
+        for privilege, bit in _PRIVILEGE_BITS.items():
+            if match is None or int(match[1]) & bit:
+                numbers = columns.get(privilege, str(WHOLE_ROW + _COLUMN_OFFSET)).split()
+                yield Use(relation, privilege, frozenset(int(number) - _COLUMN_OFFSET for number in numbers))
 
 
 def query_view_columns(views: Collection[int]) -> Reader[Mapping[int, ViewColumns]]:

@@ -25,8 +25,9 @@ CHECKS_INVOKER = f"(r.ev_type = '1' AND {SECURITY_INVOKER})"
 #: constants, and omits system catalogs.
 MENTIONS = "d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass"
 
-#: The OIDs of the relations in the rule's range tables, including system catalogs. An alias can produce a false match.
-SOURCES = """ARRAY(
-    SELECT DISTINCT substring(part FROM '^[0-9]+ ')::oid
-    FROM unnest((string_to_array(r.ev_action::text, ':relid '))[2:]) AS part
-)"""
+#: A FROM item with each ``part`` of the rule's query tree that starts with the OID of a relation in a range table. A
+#: name cannot pass for one, because the tree escapes its spaces and never has a number after it.
+RANGE_TABLE_PARTS = "unnest((string_to_array(r.ev_action::text, ':relid '))[2:]) AS part WHERE left(part, 1) ~ '[1-9]'"
+
+#: The OIDs of these relations, including system catalogs, with repetitions. The outermost query's come first.
+SOURCES = f"ARRAY(SELECT split_part(part, ' ', 1)::oid FROM {RANGE_TABLE_PARTS})"

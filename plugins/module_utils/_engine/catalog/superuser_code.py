@@ -27,7 +27,7 @@ WITH views AS MATERIALIZED (
 SELECT v.oid::int8, t.oid::int8, t.relrowsecurity,
        {EXPLODED.format(acl="coalesce(t.relacl, acldefault('r', t.relowner))")}
 FROM views AS v
-CROSS JOIN unnest(v.used) AS u(oid)
+CROSS JOIN LATERAL (SELECT DISTINCT unnest(v.used)) AS u(oid)
 JOIN pg_class AS t ON t.oid = u.oid
 WHERE t.oid <> v.oid
 """

@@ -19,6 +19,25 @@ from .code_use import RowSecurity
 #: A relation's OID and the name of one of its columns.
 Column = tuple[int, str]
 
+#: The column number that stands for all columns.
+WHOLE_ROW = 0
+
+
+class Use(NamedTuple):
+    """A privilege that a stored query needs on a relation, with the numbers of the columns that it needs it on."""
+
+    relation: int
+    privilege: str
+    columns: frozenset[int]
+
+
+class Rule(NamedTuple):
+    """A rule for INSERT, UPDATE or DELETE on a table or view, with one of the uses that it makes as their owner."""
+
+    relation: int
+    command: str
+    use: Use
+
 
 class ViewColumns(NamedTuple):
     """The columns that a view or a materialized view uses and returns.
@@ -36,19 +55,26 @@ class ViewColumns(NamedTuple):
 
 @dataclass(frozen=True)
 class RowSources:
-    """The links between relations, by OID. They are empty unless the database has row security or a hidden column.
+    """The links between relations, by OID.
 
     Attributes:
         row_security: The policies of each table with row security, without the objects that they use.
-        sources: The relations that the query of each view or materialized view mentions. It omits the views with
-            ``security_invoker`` that no other relation uses.
+        sources: The relations that each view or materialized view reads. An updatable view writes to the first.
+        owners: The owner of each view or materialized view.
         invokers: The views with ``security_invoker``.
-        parents: The direct parents of each partition or inheritance child.
+        materialized: The materialized views.
+        rules: The rules other than the queries of views.
+        replaced: The views and commands for which a rule or a trigger writes instead of the view.
+        parents: The direct parents of each partition or inheritance child, unless no table is restricted.
     """
 
     row_security: Mapping[int, RowSecurity] = field(default_factory=dict)
     sources: Mapping[int, Sequence[int]] = field(default_factory=dict)
+    owners: Mapping[int, int] = field(default_factory=dict)
     invokers: frozenset[int] = frozenset()
+    materialized: frozenset[int] = frozenset()
+    rules: Sequence[Rule] = ()
+    replaced: frozenset[tuple[int, str]] = frozenset()
     parents: Mapping[int, Sequence[int]] = field(default_factory=dict)
 
     @cached_property

@@ -87,6 +87,20 @@ class RowSources:
         """The inverse of ``parents``."""
         return _invert(self.parents)
 
+    def list_secured_sources(self) -> list[tuple[int, int]]:
+        """Return each view or materialized view with each table with row security that it uses as its owner."""
+        if not self.row_security:
+            return []
+        pairs = {(rule.relation, rule.use.relation) for rule in self.rules if rule.relation in self.sources}
+        views = {oid: sources for oid, sources in self.sources.items() if oid not in self.materialized}
+        for view in self.sources.keys() - self.invokers:
+            readers = {view}
+            if view in self.materialized:
+                # REFRESH runs as the owner, which is then the invoker of every view below it.
+                readers |= follow(self.sources[view], views) & self.invokers
+            pairs.update((view, table) for reader in readers for table in self.sources[reader])
+        return sorted(pair for pair in pairs if pair[1] in self.row_security)
+
     def find_relatives(self, tables: Collection[int]) -> set[int]:
         """Return the tables, their ancestors and their descendants, which all show some of their rows."""
         return follow(tables, self.parents) | follow(tables, self.children)

@@ -15,21 +15,22 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 
 from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
 from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
-from ..catalog.code_use import query_secured_sources
 from ..catalog.object_links import read_object_links
 from ..common.findings import INSUFFICIENT_PRIVILEGE, PREREQUISITES, WARNING, Finding, join_names
+from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
 from ..db.database import Database
-from ..db.queries import read
 from ..model.changes import AddMember, Change
 from ..model.memberships import Memberships, omit_creator_rows
 from ..model.policy import TemporaryAccessPolicy
 from ..model.prediction.predict import predict
+from ..model.snapshot import Snapshot
 from ..model.temporary_access import HeldPrivilege
 from ..planner.checks.access_requests import check_group
 from ..planner.checks.permissions.authority import Authority
@@ -38,6 +39,7 @@ from ..planner.checks.permissions.memberships import authorize_members
 from ..planner.diff.roles.memberships import is_eligible
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.group_holdings import predict_holdings
+from .inspect.objects import read_row_sources
 from .proposal import Proposal
 from .temporary_access import (
     LOCKOUT_HINT,
@@ -210,19 +212,25 @@ class _FutureRequests:
 
     def _check_view_rows(self, additions: Sequence[AddMember]) -> list[Finding]:
         """Return the guard for the views of eligible logins. All objects are read only if such a view exists."""
-        connection, inspection = self._db.connection, self._proposal.inspection
         members = [change.member.oid for change in additions if change.member.oid > 0]
         if not (members and self._part.has_local_objects):
             return []
-        sources = read(connection, query_secured_sources(members))
-        if not sources:
-            return []
+        sources = [source for member in members for source in self._secured_sources.get(member, ())]
+        return check_member_views(PlannedAccess(self._all_objects, additions), sources) if sources else []
+
+    @cached_property
+    def _secured_sources(self) -> Mapping[int, Sequence[tuple[int, int]]]:
+        """The result of ``RowSources.list_secured_sources``, by the OID of the view's owner."""
+        links = read_row_sources(self._db.connection, self._proposal.inspection)
+        return group_by(links.list_secured_sources(), lambda source: links.owners[source[0]])
+
+    @cached_property
+    def _all_objects(self) -> Snapshot:
         if self._access is not None:
-            state = self._access.after.state
-        else:
-            snapshot = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, ())
-            state = predict(snapshot, inspection.assumed)
-        return check_member_views(PlannedAccess(state, additions), sources)
+            return self._access.after.state
+        inspection = self._proposal.inspection
+        snapshot = add_unmanaged_objects(self._db.connection, inspection.snapshot, inspection.scope, ())
+        return predict(snapshot, inspection.assumed)
 
     def _check_admin_login(self, additions: Sequence[AddMember]) -> list[Finding]:
         """Return the privileges that the admin login lacks. A read-only login without ``plan_for`` is not the one."""

@@ -14,9 +14,9 @@ from dataclasses import replace
 from ..access.planned import PlannedAccess
 from ..analysis.assertions.findings import check_assertions
 from ..analysis.impact.impact import RoleMarks, assess_impact
-from ..catalog.code_use import query_secured_sources
 from ..catalog.dependencies import read_databases_using
 from ..catalog.object_links import read_object_links
+from ..catalog.row_sources import query_row_sources
 from ..common.failure import as_failure
 from ..common.findings import WARNING
 from ..common.privileges import is_predefined
@@ -70,8 +70,8 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
         snapshot = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, changes)
         db.journal.redactor.allow(lambda: list_names(snapshot))
         access = PlannedAccess(snapshot, (), changes)
-        sources = read(connection, query_secured_sources()) if access.after.code_use.row_security else []
-        if guards := check_member_views(access, sources):
+        links = read(connection, query_row_sources(needed=bool(access.after.code_use.row_security)))
+        if guards := check_member_views(access, links.list_secured_sources()):
             raise as_failure(guards)
         if desired.assertions:
             findings = check_assertions(desired, access, read_object_links(connection))

@@ -19,7 +19,6 @@ from ..analysis.impact.impact import RoleMarks
 from ..analysis.warnings.temporary_access import find_used_databases, warn_about_connect
 from ..catalog import temporary_access as catalog
 from ..catalog.cluster import read_databases
-from ..catalog.code_use import query_secured_sources
 from ..common.failure import Failure, as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
@@ -116,8 +115,8 @@ class GrantTemporaryAccess(Goal):
         # No request is approved despite a guard.
         return super().check_losses(losses, [replace(lockout, hint=LOCKOUT_HINT) for lockout in lockouts])
 
-    def check_view_rows(self, db: Database, access: PlannedAccess) -> list[Finding]:
-        return check_member_views(access, read(db.connection, query_secured_sources()))
+    def check_view_rows(self, access: PlannedAccess, sources: Sequence[tuple[int, int]]) -> list[Finding]:
+        return check_member_views(access, sources)
 
     def _is_satisfied(self, records: Records, now: datetime) -> bool:
         """Return whether an existing membership satisfies the request. One that is due for revocation does not."""

@@ -25,7 +25,7 @@ from ...catalog.schemaless import query_schemaless_objects, query_schemaless_obj
 from ...catalog.triggers import query_triggers
 from ...common.driver import Connection
 from ...common.privileges import COVERS, NAMED_KINDS, SHARED_KINDS
-from ...db.queries import read_together
+from ...db.queries import read, read_together
 from ...model.acl_lookup import merge_schemaless
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
@@ -163,6 +163,11 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         foreign_tables=foreign_tables,
     )
     return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups, row_sources)
+
+
+def read_row_sources(connection: Connection, inspection: Inspection) -> RowSources:
+    """Return the links between relations, which are read unless the inspection has those of the views already."""
+    return inspection.row_sources if inspection.row_sources.sources else read(connection, query_row_sources())
 
 
 def _grants_tables(policy: Policy) -> bool:

@@ -1,7 +1,7 @@
 ---
 namespace: pg_access
 name: reconcile
-version: 2.0.0
+version: 3.0.0
 readme: README.md
 authors:
   - The pg_access.reconcile authors

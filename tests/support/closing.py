@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 import psycopg
+import yaml
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
 from tests.support.harness import Database, Result
@@ -30,9 +31,42 @@ def as_owner(db: Database, *statements: str) -> None:
     db.sql("SET ROLE owner", *statements, "RESET ROLE")
 
 
+def secure(db: Database, *statements: str) -> None:
+    """Let each role use only the rows of s.t that have its name, and run further statements as the owner."""
+    policy = "ALTER TABLE s.t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON s.t USING (note = current_user)"
+    as_owner(db, policy, *statements)
+
+
 def is_green(db: Database, manifest: dict[str, Any], admin: dict[str, Any], *, drift: bool = True) -> bool:
     """Return whether the drift check passes or, without ``drift``, the pull request check."""
     return not describe_failed_check(db.reconcile(manifest, check=True, **admin), drift=drift)
+
+
+def list_offered(findings: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the entries that the hints of some findings offer."""
+    hints = [finding["hint"] or "" for finding in findings]
+    return [yaml.safe_load(hint.partition("add to grants: ")[2]) for hint in hints if "add to grants: " in hint]
+
+
+def list_guarded(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[str]:
+    """Apply a manifest despite any guard, and return the objects that the guard and then the drift check name.
+
+    The entries in the hints must lift the guard, and make the drift check pass.
+    """
+    result = db.reconcile(manifest, **admin)
+    guards = result.find_findings("unsafe_plan")
+    guarded = sorted({name for finding in guards for name in finding["objects"]})
+    assert result.failed == bool(guarded), result
+    if guards:
+        accepted = db.reconcile({**manifest, "grants": manifest["grants"] + list_offered(guards)}, check=True, **admin)
+        assert not (accepted.failed or accepted.stopped_by_guard), accepted
+    db.converge(manifest, approve=True, **admin)
+    warnings = db.changes_nothing(manifest, **admin).find_findings("restriction_bypassed")
+    assert sorted({name for each in warnings for name in each["objects"]}) == guarded
+    assert (is_green(db, manifest, admin), is_green(db, manifest, admin, drift=False)) == (not guarded, True)
+    if warnings:
+        assert is_green(db, {**manifest, "grants": manifest["grants"] + list_offered(warnings)}, admin)
+    return guarded
 
 
 def find_open(db: Database, manifest: Any, admin: dict[str, Any]) -> list[dict[str, Any]]:

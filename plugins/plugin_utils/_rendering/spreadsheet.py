@@ -35,6 +35,7 @@ COLUMNS = (
     "id",
     "reason",
     "role reason",
+    "accepted bypass",
 )
 
 
@@ -139,6 +140,7 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         "id": _compute_id(row),
         "reason": _format_reason(row["reason"]),
         "role reason": _format_reason(row["role_reason"]),
+        "accepted bypass": row.get("accepted_bypass", ""),
     }
     if row.get("with_grant_option"):
         cells["privileges"] += " WITH GRANT OPTION"

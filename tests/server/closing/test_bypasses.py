@@ -2,16 +2,15 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Grant views and partitions by a pattern to roles that row security or a hidden column restricts."""
+"""Grant views and partitions to restricted roles, and compare the verdict with what their logins get."""
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.support.closing import as_owner, can, is_green
+from tests.support.closing import as_owner, can, is_green, list_guarded, list_offered, secure
 from tests.support.harness import Database
 from tests.support.repository import Repository
 from tests.support.state_store import (
@@ -67,6 +66,55 @@ COLUMN_CASES = {
     "count": ("VIEW s.v AS SELECT count(*) FROM s.t", False),
     "nested other column": ("VIEW s.v AS SELECT id FROM p.wide", False),
     "invoker": ("VIEW s.v WITH (security_invoker) AS TABLE s.t", False),
+    "child in another schema": ("VIEW s.v AS SELECT note FROM p.child", True),
+    "other column of a child": ("VIEW s.v AS SELECT id FROM p.child", False),
+    "aliases like the query tree": ('VIEW s.v AS SELECT id AS ":relid 1", note AS ":resno" FROM s.t AS ":relid"', True),
+    "harmless aliases": ('VIEW s.v AS SELECT id AS ":relid" FROM s.t AS ":relid 1260 "', False),
+    "subquery in TABLESAMPLE": (
+        "VIEW s.v AS SELECT note FROM s.t TABLESAMPLE system((SELECT 100 + count(*) FROM s.u))",
+        True,
+    ),
+}
+
+INVOKER = "CREATE VIEW s.v WITH (security_invoker) AS TABLE s.t"
+
+#: Rules, a statement of ann, and whether it gives ben a row or takes one from him.
+RULE_CASES = {
+    "instead": (
+        f"{INVOKER}; CREATE RULE r AS ON INSERT TO s.v DO INSTEAD INSERT INTO s.t VALUES (NEW.id, NEW.note)",
+        "INSERT INTO s.v VALUES (3, 'ben')",
+        True,
+    ),
+    "also, with another command": (
+        f"{INVOKER}; CREATE RULE r AS ON INSERT TO s.v DO ALSO DELETE FROM s.t WHERE id < NEW.id",
+        "INSERT INTO s.v VALUES (3, 'ann')",
+        True,
+    ),
+    "on a table": (
+        "CREATE TABLE s.v (id int); CREATE RULE r AS ON INSERT TO s.v DO ALSO DELETE FROM s.t WHERE id = NEW.id",
+        "INSERT INTO s.v VALUES (2)",
+        True,
+    ),
+    "below an updatable view": (
+        "CREATE TABLE p.c (id int); CREATE RULE r AS ON INSERT TO p.c DO ALSO DELETE FROM s.t; CREATE VIEW s.v AS TABLE p.c",
+        "INSERT INTO s.v VALUES (2)",
+        True,
+    ),
+    "to an open table": (
+        f"{INVOKER}; CREATE RULE r AS ON INSERT TO s.v DO INSTEAD INSERT INTO s.u VALUES (NEW.id)",
+        "INSERT INTO s.v VALUES (3, 'ben')",
+        False,
+    ),
+    "instead of an updatable view": (
+        "CREATE VIEW s.v AS TABLE s.t; CREATE RULE r AS ON INSERT TO s.v DO INSTEAD NOTHING",
+        "INSERT INTO s.v VALUES (3, 'ben')",
+        False,
+    ),
+    "audit of the table": (
+        "CREATE RULE r AS ON INSERT TO s.t DO ALSO INSERT INTO s.u VALUES (NEW.id)",
+        "INSERT INTO s.t VALUES (3, 'ann')",
+        False,
+    ),
 }
 
 
@@ -77,27 +125,11 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return options
 
 
-def secure(db: Database, *statements: str) -> None:
-    policy = "ALTER TABLE s.t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON s.t USING (note = current_user)"
-    as_owner(db, policy, *statements)
-
-
 def sees_ben(db: Database) -> bool:
     """Return whether ann finds ben's name in s.v."""
     if not can(db, "ann", "TABLE s.v"):
         return False
     return "ben" in str(db.connect("ann").execute("TABLE s.v").fetchall())
-
-
-def list_guarded(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[str]:
-    """Apply a manifest despite any guard, and return the objects that the guard and then the drift check name."""
-    result = db.reconcile(manifest, **admin)
-    guarded = [name for finding in result.find_findings("unsafe_plan") for name in finding["objects"]]
-    assert result.failed == bool(guarded), result
-    warnings = db.converge(manifest, approve=True, **admin) and db.changes_nothing(manifest, **admin)
-    assert [name for each in warnings.find_findings("restriction_bypassed") for name in each["objects"]] == guarded
-    assert (is_green(db, manifest, admin), is_green(db, manifest, admin, drift=False)) == (not guarded, True)
-    return guarded
 
 
 @pytest.mark.parametrize("case", ROW_CASES)
@@ -112,6 +144,7 @@ def test_guard_agrees_with_the_rows_that_a_login_gets(db: Database, admin: dict[
 @pytest.mark.parametrize("case", COLUMN_CASES)
 def test_guard_agrees_with_the_columns_that_a_login_gets(db: Database, admin: dict[str, Any], case: str) -> None:
     definition, shows = COLUMN_CASES[case]
+    as_owner(db, "CREATE TABLE p.child () INHERITS (s.t); INSERT INTO p.child TABLE s.t")
     as_owner(db, "CREATE VIEW p.wide AS TABLE s.t", f"CREATE {definition}")
     assert list_guarded(db, {"grants": [EVERYTHING, HIDE]}, admin) == (["s.v"] if shows else [])
     assert sees_ben(db) == shows
@@ -152,7 +185,7 @@ def test_membership_in_a_group_with_the_pattern_stops_at_the_guard(db: Database,
 
 
 @pytest.mark.smoke
-@pytest.mark.parametrize("edit", ["name", "except", "absent"])
+@pytest.mark.parametrize("edit", ["key", "except", "absent"])
 def test_view_from_a_default_privilege_is_drift_until_an_entry_decides(
     db: Database, admin: dict[str, Any], edit: str
 ) -> None:
@@ -164,18 +197,21 @@ def test_view_from_a_default_privilege_is_drift_until_an_entry_decides(
     }
     db.converge(manifest, **admin)
     as_owner(db, "CREATE VIEW s.v AS TABLE s.t")
-    manifest["grants"].append(select_entry("ben", "v", columns="id"))
+    manifest["grants"].append(select_entry("ann", "v"))
     (warning,) = [each for each in db.converge(manifest, **admin).findings if each["roles"] == ["ann"]]
     assert warning["message"] == 'role "ann" can bypass row security on s.t through s.v'
     assert not is_green(db, manifest, admin)
 
     if edit == "except":
+        manifest["grants"].pop()
         manifest["grants"][0]["object"]["except"] = "v"
     else:
-        manifest["grants"].append(select_entry("ann", "v", state="absent" if edit == "absent" else "present"))
+        manifest["grants"].append(
+            select_entry("ann", "v", **({"state": "absent"} if edit == "absent" else {"allow_bypass": True}))
+        )
     db.converge(manifest, approve=True, **admin)
     assert is_green(db, manifest, admin)
-    assert sees_ben(db) == (edit == "name")
+    assert sees_ben(db) == (edit == "key")
 
 
 def test_except_that_revokes_nothing_does_not_turn_the_check_green(db: Database, admin: dict[str, Any]) -> None:
@@ -192,22 +228,6 @@ def test_view_on_which_the_column_is_hidden_too_causes_nothing(db: Database, adm
         == []
     )
     assert (can(db, "ann", "SELECT id FROM s.v"), can(db, "ann", "SELECT note FROM s.v")) == (True, False)
-
-
-@pytest.mark.parametrize("wildcards", [False, True])
-def test_export_names_the_ways_around(db: Database, wildcards: bool, tmp_path: Path) -> None:
-    create_shop(db, lambda *_roles: {})
-    secure(
-        db,
-        "GRANT SELECT, INSERT ON s.t, s.u TO ann; ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT ON TABLES TO ann",
-        "ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO ann",
-        "CREATE SCHEMA p; GRANT USAGE ON SCHEMA p TO PUBLIC; CREATE VIEW s.v AS TABLE s.t",
-        "CREATE TABLE p.t_2020 () INHERITS (s.t); CREATE TABLE p.t_2021 () INHERITS (s.t)",
-    )
-    for schemas in (None, ["s"]):
-        export = db.export(tmp_path, wildcards=wildcards, **({"schemas": schemas} if schemas else {}))
-        assert is_green(db, export["manifest"], {})
-        assert "s.v" in export.find_findings("restriction_bypassed")[0]["objects"]
 
 
 def test_column_that_is_hidden_from_a_group_is_hidden_from_its_members(db: Database, admin: dict[str, Any]) -> None:
@@ -230,3 +250,156 @@ def test_run_without_changes_does_not_wait_for_an_unrelated_view(db: Database) -
     with db.connect("postgres", autocommit=False) as migration:
         migration.execute("CREATE OR REPLACE VIEW s.other AS TABLE s.log")
         assert is_green(db, manifest, {})
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("case", RULE_CASES)
+def test_guard_agrees_with_the_rows_that_a_rule_writes(db: Database, admin: dict[str, Any], case: str) -> None:
+    rules, statement, changes_ben = RULE_CASES[case]
+    secure(db, rules)
+    manifest = {"grants": [{**EVERYTHING, "privileges": "INSERT"}]}
+    assert list_guarded(db, manifest, admin) == (["s.v"] if changes_ben else [])
+    db.connect("ann").execute(statement)
+    assert (db.value("SELECT count(*) FROM s.t WHERE note = 'ben'") != 1) == changes_ben
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(("column", "expected"), [("note", ["s.u"]), ("id", [])])
+def test_rule_that_returns_a_hidden_column_stops_at_the_guard(
+    db: Database, admin: dict[str, Any], column: str, expected: list[str]
+) -> None:
+    as_owner(db, f"CREATE RULE r AS ON INSERT TO s.u DO ALSO SELECT {column} FROM s.t")
+    manifest = {"grants": [{**EVERYTHING, "privileges": ["SELECT", "INSERT"]}, HIDE]}
+    assert list_guarded(db, manifest, admin) == expected
+    assert ("ben" in str(db.connect("ann").execute("INSERT INTO s.u VALUES (1)").fetchall())) == bool(expected)
+
+
+def test_invoker_view_opens_a_child_in_a_schema_without_usage(db: Database, admin: dict[str, Any]) -> None:
+    secure(db, "CREATE TABLE p.c () INHERITS (s.t); INSERT INTO p.c TABLE s.t; GRANT SELECT ON p.c TO PUBLIC")
+    as_owner(db, "CREATE VIEW s.v WITH (security_invoker) AS TABLE p.c")
+    assert list_guarded(db, {"grants": [EVERYTHING]}, admin) == ["s.v"]
+    assert sees_ben(db)
+
+
+@pytest.mark.parametrize("restriction", ["column", "policy"])
+def test_view_after_set_role_stops_at_the_guard(db: Database, admin: dict[str, Any], restriction: str) -> None:
+    as_owner(db, "CREATE VIEW s.v AS TABLE s.t")
+    if restriction == "policy":
+        secure(db, "ALTER POLICY own ON s.t TO ann")
+    db.sql("ALTER ROLE ann NOINHERIT; GRANT editors TO ann")
+    grants = [select_entry("ann", "t"), select_entry("editors", "v"), *([HIDE] if restriction == "column" else [])]
+    assert list_guarded(db, {"grants": grants}, admin) == ["s.v"]
+    assert (sees_ben(db), can(db, "ann", "SET ROLE editors", "SELECT note FROM s.v")) == (False, True)
+
+
+def test_column_that_is_hidden_from_another_role_changes_nothing(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "CREATE TABLE s.v (note text); ALTER TABLE s.t INHERIT s.v")
+    grants = [{**EVERYTHING, "role": ["ann", "ben"]}, HIDE, select_entry("ben", "v", columns="note", state="absent")]
+    assert list_guarded(db, {"grants": grants}, admin) == ["s.v"]
+    assert sees_ben(db)
+
+
+@pytest.mark.parametrize(("closing", "expected"), [("absent", ["s.v"]), ("except", [])])
+def test_view_of_a_table_that_is_absent_from_a_pattern_stops_at_the_guard(
+    db: Database, admin: dict[str, Any], closing: str, expected: list[str]
+) -> None:
+    as_owner(db, "CREATE VIEW s.v AS TABLE s.t")
+    grants = [EVERYTHING, select_entry("ann", "t", state="absent")]
+    if closing == "except":
+        grants = [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": "t"}}]
+    assert list_guarded(db, {"grants": grants}, admin) == expected
+    assert (can(db, "ann", "TABLE s.t"), sees_ben(db)) == (False, True)
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    ("definition", "is_closed"),
+    [
+        ("VIEW s.v AS SELECT rolname, rolpassword FROM pg_authid", True),
+        ("VIEW s.v AS SELECT usename FROM pg_shadow", True),
+        ("VIEW s.v AS SELECT subconninfo FROM pg_subscription", True),
+        ("MATERIALIZED VIEW s.v AS TABLE pg_hba_file_rules", True),
+        ("VIEW s.v AS SELECT subname FROM pg_subscription", False),
+        ("VIEW s.v AS SELECT rolname FROM pg_roles", False),
+        ("VIEW s.v AS TABLE pg_hba_file_rules", False),
+        ("VIEW s.v AS TABLE pg_authid; ALTER VIEW s.v OWNER TO owner", False),
+    ],
+)
+def test_view_of_a_closed_system_catalog_stops_at_the_guard(db: Database, definition: str, is_closed: bool) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.sql(f"CREATE {definition}")
+    assert list_guarded(db, {"grants": [EVERYTHING]}, {}) == (["s.v"] if is_closed else [])
+
+
+def test_unknown_format_of_queries_fails_the_plan_but_no_expiry(db: Database) -> None:
+    create_shop(db, lambda *_roles: {})
+    # The format of a stored query cannot be changed, so that of another view stands in for an unexpected one.
+    other = "SELECT ev_action FROM pg_rewrite WHERE ev_class = 'pg_config'::regclass"
+    db.sql(f"UPDATE pg_rewrite SET ev_action = ({other}) WHERE ev_class = 'pg_shadow'::regclass")
+    assert "unknown format" in db.fails({"grants": [EVERYTHING]}, "not_supported").msg
+    assert not db.reconcile({"grants": [EVERYTHING]}, reconciliation_mode="expired_only").failed
+
+
+def test_grant_that_makes_a_view_work_stops_at_the_guard(db: Database, admin: dict[str, Any]) -> None:
+    secure(
+        db, "CREATE POLICY every ON s.t TO ben USING (true); CREATE VIEW p.v AS TABLE s.t; CREATE VIEW s.v AS TABLE p.v"
+    )
+    db.sql("ALTER VIEW p.v OWNER TO ben; GRANT SELECT ON p.v TO owner")
+    assert list_guarded(db, {"grants": [EVERYTHING]}, admin) == []
+    assert not sees_ben(db)
+    assert list_guarded(db, {"grants": [EVERYTHING, select_entry("ben", "t")]}, admin) == ["s.v"]
+    assert sees_ben(db)
+
+
+@pytest.mark.parametrize(
+    ("members", "expected"),
+    [
+        ("SELECT 1", ["s.v"]),
+        ("ALTER ROLE ann BYPASSRLS; GRANT editors TO ann", []),
+        ("ALTER ROLE ann BYPASSRLS; GRANT editors TO ann, ben", ["s.v"]),
+        # As behind an API gateway, whose login can also switch to a role that bypasses the policies.
+        ("CREATE ROLE service BYPASSRLS; ALTER ROLE ann NOINHERIT; GRANT editors, service TO ann", ["s.v"]),
+    ],
+)
+def test_group_counts_unless_none_of_its_logins_is_restricted(
+    db: Database, admin: dict[str, Any], members: str, expected: list[str]
+) -> None:
+    secure(db, "CREATE VIEW s.v AS TABLE s.t")
+    db.sql(members)
+    assert list_guarded(db, {"grants": [{**EVERYTHING, "role": "editors"}]}, admin) == expected
+
+
+@pytest.mark.parametrize(
+    ("setup", "stops"),
+    [
+        ("SELECT 1", False),
+        ("GRANT SELECT ON s.t TO editors", False),
+        ("GRANT SELECT ON s.t TO PUBLIC", False),
+        ("GRANT SELECT ON s.t TO ann", True),
+        ("GRANT SELECT (id) ON s.t TO ann", True),
+        ("CREATE ROLE tenants ROLE ann; GRANT SELECT ON s.t TO tenants", True),
+    ],
+)
+def test_newcomer_stops_the_apply_only_with_restricted_access_of_its_own(
+    db: Database, admin: dict[str, Any], setup: str, stops: bool
+) -> None:
+    secure(db, "CREATE VIEW s.v AS TABLE s.t; GRANT SELECT ON s.v TO editors")
+    db.sql(setup)
+    manifest = {"memberships": [{"role": "editors", "members": "ann"}], "grants": [select_entry("editors", "v*")]}
+    assert db.reconcile(manifest, **admin).failed == stops
+    assert sees_ben(db) != stops
+    assert not is_green(db, manifest, admin)
+
+
+def test_plan_says_if_a_restricted_role_can_truncate(db: Database, admin: dict[str, Any]) -> None:
+    secure(db)
+    manifest = {"grants": [{**EVERYTHING, "privileges": "ALL"}]}
+    (warning,) = db.converge(manifest, **admin).find_findings("truncate_unrestricted")
+    assert warning["severity"] == "warning"
+    assert warning["message"] == 'role "ann" would be able to TRUNCATE s.t, which ignores row security'
+    assert can(db, "ann", "TRUNCATE s.t")
+    (note,) = db.changes_nothing(manifest, **admin).find_findings("truncate_unrestricted")
+    assert note["severity"] == "info"
+    assert is_green(db, manifest, admin)
+    manifest["grants"] += list_offered([warning])
+    assert not db.changes_nothing(manifest, **admin).find_findings("truncate_unrestricted")

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import re
 from functools import partial
 from random import Random
@@ -22,22 +21,12 @@ from tests.support.cluster_access import EXCEPTIONS, Access, Rules, list_differe
 from tests.support.cluster_changes import build_manifests, create_cluster, draw_line, draw_statement
 from tests.support.harness import Cluster, Runner
 from tests.support.paths import CHECKOUT
-from tests.support.properties import EXAMPLES, LONG
+from tests.support.properties import EXAMPLES
 from tests.support.repository import Repository
-from tests.support.selection import derive_number
 
 Manifests = tuple[dict[str, Any], dict[str, Any]]
 
 as_both_admins = pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "createrole"])
-
-
-@pytest.fixture
-def random(request: pytest.FixtureRequest) -> Random:
-    """Hypothesis would spend the few examples of CI on nearly empty manifests, and could not shrink a whole walk."""
-    seed = Random().getrandbits(64) if LONG else derive_number(request.node.nodeid)  # noqa: S311
-    seed = int(os.environ.get("PROPERTIES_SEED", seed))
-    print(f"PROPERTIES_SEED={seed}")
-    return Random(seed)  # noqa: S311
 
 
 def read(repository: Repository, manifests: Manifests) -> Access:

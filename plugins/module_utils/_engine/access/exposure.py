@@ -4,220 +4,253 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the relations that show a role more than row security or a hidden column allows it on a table.
+"""Find the relations through which a role gets more than a restriction allows it on a table.
 
-A view reads its sources as its owner, unless it has ``security_invoker``, in which case it adds nothing to its reader's
-own access. A materialized view shows all its readers the same rows. A query that names a partition or a parent applies
-only that table's policies. The bodies of functions are not analyzed.
+A view uses its sources as its owner, unless it has ``security_invoker``, and any other rule always does. A materialized
+view shows all its readers the same rows. A query that names a partition or a parent applies only that table's policies
+and privileges. The bodies of functions are not analyzed.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Collection, Iterator, Mapping, Set
+from functools import cached_property
+from typing import NamedTuple
 
-from ..model.row_sources import RowSources, ViewColumns, follow
-from .grants import Grants
+from ..common.grouping import group_by
+from ..model.row_sources import WHOLE_ROW, Column, ColumnUse, Link, RowSources, follow
+from .grants import TABLE_KINDS, Grants
 from .object_lookup import LocatedObject, ObjectLookup
-from .policies import CLAUSES, PolicyClause, list_policy_clauses
-from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
+from .restrictions import Limit, Restriction, ServerRestrictions, omit_inherited
+from .role_sets import EVERY_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
 
-#: By the OID of a restricted table, the roles that get around its restriction. A role is listed for only one table.
-Exposure = dict[int, RoleSet]
+#: A relation's OID, and a privilege that is used on it.
+_Command = tuple[int, str]
+
+_ALL_COLUMNS = frozenset({WHOLE_ROW})
 
 
-def _merge(exposure: Exposure, other: Exposure, roles: RoleSet = EVERY_ROLE) -> bool:
-    """Add the part of ``other`` that concerns ``roles`` to an exposure, and return whether that is any further role."""
-    known = before = sum(exposure.values())
-    for table, others in other.items():
-        if added := others & roles & ~known:
-            exposure[table] = exposure.get(table, 0) | added
-            known |= added
-    return known != before
+class Exposure(NamedTuple):
+    """A privilege on a relation with which some roles would get around a restriction.
+
+    Attributes:
+        relation: The relation's OID.
+        privilege: The privilege.
+        restriction: The restriction.
+        roles: The roles, whether or not they have the privilege.
+        columns: The columns on which they would need it. If it is empty, any column will do.
+    """
+
+    relation: int
+    privilege: str
+    restriction: Restriction
+    roles: RoleSet
+    columns: frozenset[str]
+
+    def applies_to(self, column: str | None) -> bool:
+        """Return whether it is enough to have the privilege on a column or, for None, on the whole relation."""
+        return column is None or not self.columns or column in self.columns
+
+    def generalize(self) -> Exposure:
+        """Return a key that is equal for the relations of a group whose privileges have the same ``find_users``."""
+        return self._replace(relation=0, restriction=self.restriction._replace(table=0), columns=frozenset())
 
 
 class Exposures:
-    """The ways around restrictions on one side of a plan.
+    """The ways around restrictions in one state of a database.
 
     Args:
         grants: The privileges, including those on ``relations``.
         links: The links between relations.
         relations: The OIDs of the relations to follow.
+        columns: The columns of those that lie above a restriction on columns.
+
+    Attributes:
+        relations: The relations to follow, by OID.
     """
 
-    def __init__(self, grants: Grants, links: RowSources, relations: set[int]) -> None:
+    def __init__(self, grants: Grants, links: RowSources, relations: Collection[int], columns: ColumnUse) -> None:
+        self._grants = grants
         self._roles = grants.roles
         self._links = links
-        self.lookup = ObjectLookup(grants)
-        located = filter(None, map(self.lookup.find_relation, relations))
-        # The order decides which table a message names, so it must not depend on OIDs.
-        self._relations = {each.item.oid: each for each in sorted(located, key=lambda each: each.label)}
+        self._columns = columns
+        self._lookup = ObjectLookup(grants)
+        self._server = ServerRestrictions(grants, self._lookup, links)
+        self.relations = {each.item.oid: each for each in filter(None, map(self._lookup.find_relation, relations))}
 
-    def find_around_row_security(self, privilege: str) -> Mapping[int, Exposure]:
-        """Return, by relation, the roles that reach rows through it which the policies of a table keep from them."""
-        restricted: dict[int, Exposure] = defaultdict(dict)
-        for oid, table in self._relations.items():
-            if oid in self._links.row_security and (roles := self._find_restricted(table, privilege)):
-                for relative in self._links.find_relatives([oid]):
-                    _merge(restricted[relative], {oid: roles})
+    def list_restrictions(self, declared: Collection[Restriction] = ()) -> list[Restriction]:
+        """Return the restrictions on the relations: those of the server, and the ``declared`` ones of a manifest."""
+        groups = [group for group in self._grants.state.groups if group.kind in TABLE_KINDS]
+        granted = {entry.privilege for group in groups for entry in group.acl.entries if entry.grantee != group.owner}
+        restrictions = [*self._server.list_on(self.relations.values(), granted), *declared]
+        return list(omit_inherited(restrictions, self._links))
 
-        exposed: dict[int, Exposure] = defaultdict(dict)
-        for oid in restricted.keys() & self._relations.keys():
-            _merge(exposed[oid], restricted[oid], self._find_unrestricted(self._relations[oid], privilege))
+    def index(self, restrictions: Collection[Restriction]) -> dict[int, list[Exposure]]:
+        """Return the ways around some restrictions, by the OID of their relation."""
+        return group_by((exposure for each in restrictions for exposure in self.find(each)), lambda each: each.relation)
 
-        def find_exceeded(table: LocatedObject, owner: RoleSet) -> RoleSet:
-            return self._find_exceeded(table, owner, privilege)
-
-        # Other views only pass on what these expose, and there can be thousands of them.
-        if not any(exposed.values()) and not self._has_exposing_view(privilege, restricted):
-            return {}
-        return self._add_views(privilege, restricted, exposed, find_exceeded, lambda _view, _source: True)
-
-    def find_around_column(
-        self, column: str, privilege: str, hidden: Mapping[int, RoleSet], views: Mapping[int, ViewColumns]
-    ) -> tuple[Mapping[int, Exposure], Mapping[int, set[str]]]:
-        """Return, by relation, the roles that reach a hidden column through it, and the columns that show it.
+    def find(self, restriction: Restriction, working: ObjectLookup | None = None) -> Iterator[Exposure]:
+        """Yield the ways around a restriction.
 
         Args:
-            column: The name of the column.
-            privilege: The absent privilege.
-            hidden: The roles from which the column is hidden, by the OID of its relation.
-            views: The columns of the views above these relations.
+            restriction: The restriction.
+            working: The state in which the owners of views must have the privileges on their sources, if not this one.
         """
-        restricted: dict[int, Exposure] = defaultdict(dict)
-        for oid in filter(hidden.__contains__, self._relations):
-            for relative in follow([oid], self._links.parents):
-                _merge(restricted[relative], {oid: hidden[oid]})
-        exposed = defaultdict(dict, {oid: dict(restricted[oid]) for oid in restricted if oid not in hidden})
-        showing = self._trace_column(column, list(restricted), views)
-
-        def uses(view: int, source: int) -> bool:
-            return view in views and _uses(views[view], source, showing)
-
-        return self._add_views(privilege, restricted, exposed, lambda _table, _owner: EVERY_ROLE, uses), showing
-
-    def _add_views(
-        self,
-        privilege: str,
-        restricted: Mapping[int, Exposure],
-        exposed: dict[int, Exposure],
-        find_exceeded: Callable[[LocatedObject, RoleSet], RoleSet],
-        uses: Callable[[int, int], bool],
-    ) -> Mapping[int, Exposure]:
-        """Return ``exposed`` with the views and materialized views above the restricted tables.
-
-        Args:
-            privilege: The privilege with which they are used.
-            restricted: The restricted roles of each table.
-            exposed: Those that get around the restriction by naming the table. It is modified.
-            find_exceeded: Returns the roles that get less from a table than the owner of a view does.
-            uses: Returns whether a view uses the restricted part of one of its sources.
-        """
-        beneath: dict[int, Exposure] = defaultdict(dict, {oid: dict(each) for oid, each in restricted.items()})
-        pending = [oid for oid in self._relations if oid in restricted]
-        for oid in pending:  # The list is also the queue of the search.
-            source = self._relations[oid]
-            for view in self._list_readers(oid):
-                if not uses(view.item.oid, oid):
-                    continue
-                own = exposed[view.item.oid]
-                has_grown = _merge(beneath[view.item.oid], beneath[oid])
-                if view.key.kind == "materialized_view":
-                    has_grown |= privilege == "SELECT" and _merge(own, beneath[oid])
-                elif self._reads_as_owner(view, source, privilege):
-                    has_grown |= _merge(own, exposed[oid]) if oid in self._links.sources else False
-                    if oid in restricted:
-                        has_grown |= _merge(own, restricted[oid], find_exceeded(source, view.group.owner))
-                if has_grown:
-                    pending.append(view.item.oid)
-        return {oid: exposure for oid, exposure in exposed.items() if exposure}
-
-    def _list_readers(self, oid: int) -> list[LocatedObject]:
-        return [self._relations[view] for view in self._links.readers.get(oid, ()) if view in self._relations]
-
-    def _reads_as_owner(self, view: LocatedObject, source: LocatedObject, privilege: str) -> bool:
-        if view.item.oid in self._links.invokers:
-            return False
-        return bool(view.group.owner & self.lookup.find_permitted(IMMEDIATE, source, privilege))
-
-    # ---- row security
-
-    def _has_exposing_view(self, privilege: str, restricted: Mapping[int, Exposure]) -> bool:
-        """Return whether there is a materialized view, or a view whose owner may get more rows than other roles."""
-        if privilege == "SELECT" and any(each.key.kind == "materialized_view" for each in self._relations.values()):
-            return True
-        for oid in restricted.keys() & self._relations.keys():
-            for owner in {view.group.owner for view in self._list_readers(oid) if view.group.owner}:
-                if sum(restricted[oid].values()) & self._find_exceeded(self._relations[oid], owner, privilege):
-                    return True
-        return False
-
-    def _list_clauses(self, table: LocatedObject, privilege: str) -> tuple[RoleSet, list[PolicyClause]]:
-        """Return the roles that bypass a table's row security, and the clauses to which the others are subject."""
-        security = self._links.row_security.get(table.item.oid)
-        if security is None:
-            return EVERY_ROLE, []
-        exempt = self._roles.find_bypassing(table.group.owner, forced=security.forced)
-        return exempt, list_policy_clauses(self._roles, security.policies, exempt, [privilege])
-
-    def _find_unrestricted(self, table: LocatedObject, privilege: str) -> RoleSet:
-        """Return the roles for which a table's own row security, if any, accepts every row."""
-        exempt, clauses = self._list_clauses(table, privilege)
-        accepted = dict.fromkeys(CLAUSES[privilege], 0)
-        unrestricted = EVERY_ROLE
-        for each in clauses:
-            if each.policy.permissive and each.clause.always_true:
-                accepted[each.name] |= each.subjects
-            elif not (each.policy.permissive or each.clause.always_true):
-                unrestricted &= ~each.subjects
-        for roles in accepted.values():
-            unrestricted &= roles
-        return exempt | unrestricted
-
-    def _find_restricted(self, table: LocatedObject, privilege: str) -> RoleSet:
-        """Return the roles that get only some rows. Those with neither a policy nor the privilege do not count."""
-        roles = self.lookup.find_permitted(IMMEDIATE, table, privilege)
-        for each in self._list_clauses(table, privilege)[1]:
-            roles |= each.subjects
-        return roles & ~self._find_unrestricted(table, privilege)
-
-    def _find_exceeded(self, table: LocatedObject, owner: RoleSet, privilege: str) -> RoleSet:
-        """Return the roles whose policies on a table may accept fewer rows than those of a view's owner."""
-        if owner & self._find_unrestricted(table, privilege):
-            return EVERY_ROLE
-        exceeded = 0
-        has_rows = False
-        for each in self._list_clauses(table, privilege)[1]:
-            if each.policy.permissive and owner & each.subjects:
-                has_rows = True
-                exceeded |= ~each.subjects
-            elif not (each.policy.permissive or each.clause.always_true or owner & each.subjects):
-                exceeded |= each.subjects
-        return exceeded if has_rows else 0
-
-    # ---- hidden columns
-
-    def _trace_column(self, column: str, tables: list[int], views: Mapping[int, ViewColumns]) -> Mapping[int, set[str]]:
-        """Return the columns that may show a column of some tables, by relation."""
-        showing = defaultdict(set, {oid: {column} for oid in tables})
+        tables = self._find_sharing(restriction)
+        shown = defaultdict(frozenset, tables)
+        through_links: dict[_Command, RoleSet] = defaultdict(int)
         pending = list(tables)
-        for oid in pending:
-            for view in self._links.readers.get(oid, ()):
-                if view not in views or not _uses(views[view], oid, showing):
+        for used in pending:  # The list is also the queue of the search.
+            for link in self._links.list_links(*used):
+                if link.relation not in self.relations:
                     continue
-                origins = views[view].origins
-                names = {name for name in origins if any(_shows(origin, showing) for origin in origins[name])}
-                # A view that only filters by the column reveals it in whatever it returns.
-                if added := (names or set(origins)) - showing[view]:
-                    showing[view] |= added
-                    pending.append(view)
-        return showing
+                columns = self._trace(link, used, shown) if restriction.columns else _ALL_COLUMNS
+                if not columns:
+                    continue
+                command = (link.relation, link.privilege)
+                roles = self._pass_on(restriction, link, used, through_links[used], used in tables, working)
+                if roles & ~through_links[command] or not columns <= shown[command]:
+                    through_links[command] |= roles
+                    shown[command] |= columns
+                    pending.append(command)
+
+        for command in dict.fromkeys(pending):
+            oid, privilege = command
+            roles = through_links[command] | (self._find_direct(restriction, oid) if command in tables else 0)
+            if roles:
+                numbers = () if WHOLE_ROW in shown[command] else shown[command]
+                names = frozenset(self._columns.names[oid][number] for number in numbers)
+                yield Exposure(oid, privilege, restriction, roles, names)
+
+    def find_users(self, exposure: Exposure, holder: int, accepted: RoleSet = 0) -> RoleSet:
+        """Return the restricted roles that get around a restriction with one holder's privilege, even after SET ROLE.
+
+        A group counts only if it has no login yet, or one that gains something by it.
+
+        Args:
+            exposure: The way around the restriction.
+            holder: The OID of the role that has the privilege, or PUBLIC.
+            accepted: The roles that may use it, as may their members.
+        """
+        roles, restriction = self._roles, exposure.restriction
+        relation = self.relations[exposure.relation]
+        free = restriction.exempt | roles.reach(IMMEDIATE, relation.group.owner | accepted)
+        acting = roles.find_reaching(IMMEDIATE, roles.collect([holder])) & self._find_schema_users(relation) & ~free
+        users = roles.find_acting(acting) & exposure.roles & ~free & ~roles.unreported
+        if users & PUBLIC_BIT:
+            return users
+        free |= restriction.roles & ~exposure.roles
+        others = roles.logins & ~roles.collect(self._grants.state.running_as)
+        for group in split_roles(users & ~roles.logins):
+            logins = roles.find_members(group) & others
+            if logins and not logins & ~free:
+                users &= ~group
+        return users
+
+    def _find_schema_users(self, relation: LocatedObject) -> RoleSet:
+        return self._grants.find_schema_users(IMMEDIATE, str(relation.key.schema))
+
+    def _find_sharing(self, restriction: Restriction) -> dict[_Command, frozenset[int]]:
+        """Return the tables that share the restricted rows, each with the numbers of the columns in question."""
+        tables = self._links.find_relatives([restriction.table])
+        if restriction.limit is Limit.CLOSED_TABLE:
+            # Closing a partition only says that queries must name its parent.
+            tables = follow([restriction.table], self._links.children)
+        sharing = {}
+        for oid in filter(self.relations.__contains__, tables):
+            closed = set(restriction.columns)
+            for column in restriction.columns if restriction.privilege == "SELECT" else ():
+                closed.update(self._columns.generated.get(oid, {}).get(column, ()))
+            numbers = frozenset(number for number, name in self._columns.names.get(oid, {}).items() if name in closed)
+            if numbers or not closed:
+                sharing[oid, restriction.privilege] = numbers or _ALL_COLUMNS
+        return sharing
+
+    def _find_direct(self, restriction: Restriction, table: int) -> RoleSet:
+        """Return the roles that get around a restriction by naming a table that shares its rows."""
+        if restriction.limit is Limit.ROW_SECURITY:
+            return restriction.roles & self._server.find_unrestricted(self.relations[table], restriction.privilege)
+        return restriction.roles if restriction.limit is Limit.HIDDEN_COLUMN else 0
+
+    def _pass_on(
+        self,
+        restriction: Restriction,
+        link: Link,
+        used: _Command,
+        exposed: RoleSet,
+        is_restricted: bool,
+        working: ObjectLookup | None,
+    ) -> RoleSet:
+        """Return the roles that get around a restriction through a link.
+
+        Args:
+            restriction: The restriction.
+            link: The command that they run.
+            used: The relation and the privilege that it uses.
+            exposed: The roles that would get around the restriction through the views and rules of that relation.
+            is_restricted: Whether that relation shares the restricted rows itself.
+            working: See ``find``.
+        """
+        oid, privilege = used
+        source, view = self.relations[oid], self.relations[link.relation]
+        if link.relation in self._links.materialized:
+            roles = restriction.roles
+        elif link.relation in self._links.invokers and link.rule is None:
+            # All that it adds to its user's own access is that the source's schema needs no USAGE.
+            roles = exposed | (self._find_direct(restriction, oid) if is_restricted else 0)
+            if roles:
+                roles &= self._lookup.find_permitted(IMMEDIATE, source, privilege) & ~self._find_schema_users(source)
+        elif _is_permitted(working or self._lookup, link.relation, oid, privilege):
+            roles = exposed
+            if is_restricted and oid not in self._links.invokers:
+                roles |= restriction.roles & self._find_exceeded(restriction, source, view.group.owner)
+        else:
+            return 0
+        if link.relation in self._extension_views:
+            # An extension publishes such a view on purpose, to the roles that it grants it to.
+            roles &= ~self._lookup.find_permitted(IMMEDIATE, view, link.privilege)
+        return roles
+
+    def _find_exceeded(self, restriction: Restriction, table: LocatedObject, owner: RoleSet) -> RoleSet:
+        """Return the roles that may get less from a table than an owner that has the privilege on it."""
+        if restriction.limit is Limit.ROW_SECURITY:
+            return self._server.find_exceeded(table, owner, restriction.privilege)
+        if restriction.limit is Limit.CLOSED_TABLE:
+            return ~self._lookup.find_permitted(IMMEDIATE, table, restriction.privilege)
+        return EVERY_ROLE
+
+    def _trace(self, link: Link, used: _Command, shown: Mapping[_Command, frozenset[int]]) -> frozenset[int]:
+        """Return the columns of a link's relation that may reach the ``shown`` columns of the relation that it uses."""
+        if link.rule is not None:
+            return _ALL_COLUMNS if _overlap(link.rule.use.columns, shown[used]) else frozenset()
+        view = self._columns.views[link.relation]
+        if not _overlap(view.used.get(used[0], frozenset()), shown[used]):
+            return frozenset()
+        is_read = link.privilege == "SELECT"
+
+        def shows(origin: Column | None) -> bool:
+            if origin is None:
+                return is_read
+            return _overlap({origin[1]}, shown.get((origin[0], link.privilege), frozenset()))
+
+        columns = frozenset(number for number, origins in view.origins.items() if any(map(shows, origins)))
+        # A view that only filters by the column reveals it in whatever it returns.
+        return columns or (_ALL_COLUMNS if is_read or not view.origins else frozenset())
+
+    @cached_property
+    def _extension_views(self) -> set[int]:
+        groups = [group for group in self._grants.state.groups if group.extension and group.kind == "view"]
+        return {item.oid for group in groups for item in group.members.objects()}
 
 
-def _shows(origin: tuple[int, str] | None, showing: Mapping[int, set[str]]) -> bool:
-    return origin is None or origin[1] in showing.get(origin[0], ())
+def _is_permitted(lookup: ObjectLookup, relation: int, source: int, privilege: str) -> bool:
+    """Return whether the owner of a relation has a privilege on another one."""
+    user, used = lookup.find_relation(relation), lookup.find_relation(source)
+    return bool(user and used and user.group.owner & lookup.find_permitted(IMMEDIATE, used, privilege))
 
 
-def _uses(view: ViewColumns, source: int, showing: Mapping[int, set[str]]) -> bool:
-    names = showing.get(source, ())
-    return any(source in view.whole_rows or (source, name) in view.used for name in names)
+def _overlap(columns: Set[int], others: Set[int]) -> bool:
+    if WHOLE_ROW in columns or WHOLE_ROW in others:
+        return bool(columns and others)
+    return not columns.isdisjoint(others)

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
 from ..model.code_use import ViewUse
@@ -20,6 +20,13 @@ from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 
 #: The bit of each command in the result of pg_relation_is_updatable().
 UPDATABLE_BITS = {"UPDATE": 4, "INSERT": 8, "DELETE": 16}
+
+
+def accepts_command(updatable: Mapping[int, int], relation: int, command: str) -> bool:
+    """Return whether a relation accepts a command, given the ``UPDATABLE_BITS`` of the views in question."""
+    return (
+        relation not in updatable or command not in UPDATABLE_BITS or updatable[relation] & UPDATABLE_BITS[command] > 0
+    )
 
 
 class _Prerequisites(Protocol):

@@ -33,6 +33,21 @@ WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm')
 GROUP BY c.oid
 """
 
+# Before PostgreSQL 15, the dependent object is the generated column itself, and not its expression.
+_GENERATED = """
+SELECT g.attrelid::int8, s.attname, g.attname
+FROM pg_attrdef AS e JOIN pg_attribute AS g ON g.attrelid = e.adrelid AND g.attnum = e.adnum AND g.attgenerated <> ''
+CROSS JOIN LATERAL (
+    SELECT refclassid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_attrdef'::regclass AND objid = e.oid
+    UNION
+    SELECT refclassid, refobjid, refobjsubid FROM pg_depend
+    WHERE classid = 'pg_class'::regclass AND objid = g.attrelid AND objsubid = g.attnum
+) AS d
+JOIN pg_attribute AS s ON d.refclassid = 'pg_class'::regclass AND s.attrelid = d.refobjid AND s.attnum = d.refobjsubid
+WHERE s.attrelid = g.attrelid AND s.attnum <> g.attnum AND s.attname = ANY(%s)
+ORDER BY g.attnum
+"""
+
 # The sequences behind serial columns. An INSERT that omits such a column needs USAGE on its sequence. This takes 20 ms
 # for 10,000 tables.
 _SERIALS = """
@@ -72,6 +87,17 @@ def query_all_columns(names: Sequence[str]) -> Reader[Mapping[int, Sequence[str]
         return {}
     (rows,) = yield [(_ALL_COLUMNS, (list(names), sorted({each for name in names for each in list_readings(name)})))]
     return {oid: json.loads(columns) for oid, columns in rows}
+
+
+def query_generated_columns(names: Sequence[str]) -> Reader[Mapping[int, Mapping[str, Sequence[str]]]]:
+    """Return the generated columns that are computed from a column with one of these names, by OID and that name."""
+    if not names:
+        return {}
+    (rows,) = yield [(_GENERATED, (list(names),))]
+    generated: dict[int, dict[str, list[str]]] = {}
+    for table, source, column in rows:
+        generated.setdefault(table, {}).setdefault(source, []).append(column)
+    return generated
 
 
 def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[int, ...]]]:

@@ -4,21 +4,21 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the relations through which a role could get around row security or a hidden column. No view is locked."""
+"""Read the relations through which a role could get around a restriction on a table. No view is locked."""
 
 from __future__ import annotations
 
 import json
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from ..common.failure import Failure
 from ..db.queries import Reader, Rows
-from ..model.row_sources import WHOLE_ROW, Column, RowSources, Rule, Use, ViewColumns
+from ..model.row_sources import WHOLE_ROW, Catalog, Column, ColumnUse, RowSources, Rule, Use, ViewColumns
 from .code_use import POLICIES, ROW_SECURITY, decode_row_security
-from .rules import MENTIONS, RANGE_TABLE_PARTS, SECURITY_INVOKER, SOURCES
+from .rules import RANGE_TABLE_PARTS, SECURITY_INVOKER, SOURCES
 
 # Most views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
 _VIEWS = f"""
@@ -84,22 +84,30 @@ WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
   AND (%s OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))
 """
 
-# pg_depend has no row for a reference to a whole row. The stored query marks it as column 0 in selectedCols, which is
-# offset by 7. Each item of a target list has its position and, if it is a plain column, its origin. The lists of
-# subqueries cannot be told from the view's own, so they add further candidates.
+# A system view without sources only calls a function, on which PostgreSQL checks the current user's privilege.
+_CATALOGS = f"""
+SELECT c.oid::int8, c.relnamespace::int8, r.oid IS NOT NULL AND c.oid = ALL({SOURCES}), ARRAY(
+    SELECT attname::text FROM pg_attribute
+    WHERE has_any_column_privilege('public', c.oid, 'SELECT') AND attrelid = c.oid AND attnum > 0
+      AND NOT has_column_privilege('public', c.oid, attnum, 'SELECT')
+)
+FROM pg_class AS c LEFT JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
+WHERE c.oid < 16384 AND c.relkind IN ('r', 'v') AND NOT has_table_privilege('public', c.oid, 'SELECT')
+"""
+
+_COLUMN_NAMES = """
+SELECT attrelid::int8, json_agg(json_build_array(attnum, attname))::text FROM pg_attribute
+WHERE attrelid = ANY(%s::oid[]) AND NOT attisdropped
+GROUP BY attrelid
+"""
+
+# Each item of a target list has its position and, if it is a plain column, its origin. The lists of subqueries cannot
+# be told from the view's own, so they add further candidates.
 _VIEW_COLUMNS = f"""
-SELECT r.ev_class::int8,
-       (SELECT json_agg(json_build_array(a.attrelid::int8, a.attname))::text
-        FROM pg_depend AS d JOIN pg_attribute AS a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid
-        WHERE {MENTIONS}),
-       ARRAY(SELECT substring(part FROM '^[0-9]+')::int8
-             FROM unnest((string_to_array(r.ev_action::text, ':relid '))[2:]) AS part
-             WHERE part ~ ':selectedCols [(]b( [1-6])* 7[ )]'),
-       (SELECT json_agg(json_build_array(own.attname, origin.attrelid::int8, origin.attname))::text
-        FROM unnest((string_to_array(r.ev_action::text, ':resno '))[2:]) AS part
-        CROSS JOIN regexp_match(left(part, 300), '^([0-9]+) .* :resorigtbl ([0-9]+) :resorigcol (-?[0-9]+) ') AS m
-        JOIN pg_attribute AS own ON own.attrelid = r.ev_class AND own.attnum = m[1]::int2
-        LEFT JOIN pg_attribute AS origin ON origin.attrelid = m[2]::oid AND origin.attnum = m[3]::int2)
+SELECT r.ev_class::int8, {_USES}, (
+    SELECT json_agg(regexp_match(left(part, 300), '^([0-9]+) .* :resorigtbl ([0-9]+) :resorigcol (-?[0-9]+) ')::int8[])
+    FROM unnest((string_to_array(r.ev_action::text, ':resno '))[2:]) AS part
+)::text
 FROM pg_rewrite AS r
 WHERE r.ev_class = ANY(%s::oid[]) AND r.ev_type = '1'
 """
@@ -113,32 +121,39 @@ class _View(NamedTuple):
     sources: list[int]
 
 
-def query_row_sources(*, needed: bool = True, hides_columns: bool = False) -> Reader[RowSources]:
-    """Return the links between relations if they are ``needed``, or if the manifest hides a column.
+def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader[RowSources]:
+    """Return the links between relations if they are ``needed``.
+
+    Parents and children are read only if a table has row security, or if the manifest ``restricts`` one.
 
     Raises:
         Failure: The server stores its queries in an unknown format.
     """
-    if not (needed or hides_columns):
+    if not needed:
         return RowSources()
-    secured, policies, ((views,),), rules, replaced, sample, ((inheritance,),) = yield [
-        *((query, ()) for query in (ROW_SECURITY, POLICIES, _VIEWS, _RULES, _REPLACED, _SAMPLE)),
-        (_PARENTS, (hides_columns,)),
+    secured, policies, ((views,),), rules, replaced, catalogs, sample, ((inheritance,),) = yield [
+        *((query, ()) for query in (ROW_SECURITY, POLICIES, _VIEWS, _RULES, _REPLACED, _CATALOGS, _SAMPLE)),
+        (_PARENTS, (restricts,)),
     ]
     _check_format(*sample[0])
     definitions = [_View(*row) for row in json.loads(views or "[]")]
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
+    decoded = tuple(_decode_rules(rules))
+    used = {oid for view in definitions for oid in view.sources} | {rule.use.relation for rule in decoded}
+    invokers = {view.oid for view in definitions if view.is_invoker}
+    invokers.update(oid for oid, _schema, calls_function, _columns in catalogs if calls_function)
     return RowSources(
         row_security=decode_row_security(secured, policies, ()),
         sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in definitions},
         owners={view.oid: view.owner for view in definitions},
-        invokers=frozenset(view.oid for view in definitions if view.is_invoker),
+        invokers=frozenset(invokers),
         materialized=frozenset(view.oid for view in definitions if view.is_materialized),
-        rules=tuple(_decode_rules(rules)),
+        rules=decoded,
         replaced=frozenset(replaced),
         parents=dict(parents),
+        catalogs={oid: Catalog(schema, tuple(columns)) for oid, schema, _calls, columns in catalogs if oid in used},
     )
 
 
@@ -172,15 +187,21 @@ def _decode_uses(text: str | None) -> Iterator[Use]:
                 yield Use(relation, privilege, frozenset(int(number) - _COLUMN_OFFSET for number in numbers))
 
 
-def query_view_columns(views: Collection[int]) -> Reader[Mapping[int, ViewColumns]]:
-    """Return the columns that the views and materialized views with these OIDs use and return."""
-    if not views:
-        return {}
-    (rows,) = yield [(_VIEW_COLUMNS, (sorted(views),))]
-    columns = {}
-    for view, used, whole_rows, targets in rows:
-        origins: dict[str, set[Column | None]] = defaultdict(set)
-        for name, relation, origin in json.loads(targets or "[]"):
-            origins[name].add(None if relation is None else (relation, origin))
-        columns[view] = ViewColumns(frozenset(map(tuple, json.loads(used or "[]"))), frozenset(whole_rows), origins)
-    return columns
+def query_column_use(relations: Collection[int]) -> Reader[ColumnUse]:
+    """Return the columns of the relations with these OIDs, and those that the views among them use and return."""
+    if not relations:
+        return ColumnUse()
+    columns, definitions = yield [(query, (sorted(relations),)) for query in (_COLUMN_NAMES, _VIEW_COLUMNS)]
+    names = {oid: dict(json.loads(text)) for oid, text in columns}
+    views = {}
+    for view, uses, text in definitions:
+        used: dict[int, set[int]] = defaultdict(set)
+        for use in _decode_uses(uses):
+            used[use.relation] |= use.columns
+        targets = json.loads(text or "[]")
+        origins: dict[int, set[Column | None]] = defaultdict(set)
+        for number, relation, column in targets if all(targets) else ():
+            if number in names.get(view, ()):
+                origins[number].add((relation, column) if relation else None)
+        views[view] = ViewColumns(dict(used), dict(origins))
+    return ColumnUse(names, views)

@@ -56,8 +56,8 @@ CODES: Mapping[str, Consequence] = {
         "access is open although an entry closes it", "Close the access or accept it, as each warning's hint says."
     ),
     "restriction_bypassed": _fails_drift(
-        "roles can bypass row security or a hidden column",
-        "Revoke the objects in the warnings, or name them in grants.",
+        "roles can bypass row security or closed access",
+        "Revoke the objects in the warnings, or accept them with the entries in their hints.",
     ),
     "roles_undeclared": _fails_drift(
         "the cluster has undeclared roles",
@@ -86,7 +86,9 @@ CODES: Mapping[str, Consequence] = {
     "advisory_lock_skipped": PASSES,
     "apply_would_stop": PASSES,
     "attributes_omitted": PASSES,
+    "bypass_accepted": PASSES,
     "cannot_connect": PASSES,
+    "column_hidden": PASSES,
     "cannot_terminate_sessions": PASSES,
     "children_of_other_owner": PASSES,
     "commit_recovered": PASSES,
@@ -173,6 +175,7 @@ CODES: Mapping[str, Consequence] = {
     "termination_failed": PASSES,
     "trial_incomplete": PASSES,
     "trigger_remains": PASSES,
+    "truncate_unrestricted": PASSES,
     "undeclared_creator": PASSES,
     "undo_incomplete": PASSES,
     "unplanned_change": PASSES,

@@ -8,15 +8,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Mapping, Set
 from dataclasses import replace
 from typing import Any
 
-from ..access.exposure import Exposures
-from ..access.grants import TABLE_KINDS, Grants
-from ..access.policies import ROW_PRIVILEGES
-from ..access.role_sets import IMMEDIATE, PUBLIC_BIT
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
 from ..catalog.cluster import query_settings, read_cluster
 from ..catalog.default_acls import query_default_acls
@@ -40,7 +35,6 @@ from ..model.object_id import ObjectId
 from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.records import Records
-from ..model.row_sources import RowSources
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
 from ..model.state_changes import SetExpiry
@@ -49,6 +43,7 @@ from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
 from ..reconcile.goals import ApplyManifest
 from ..reconcile.inspect.objects import Inspection, inspect_objects, read_roles
+from .bypasses import read_bypasses
 from .queries import ExportCatalog, read_extras
 
 
@@ -73,7 +68,7 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     settings = read(connection, query_settings(parameters, state.server))
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
     return state, replace(
-        extras, superuser_code=_read_superuser_code(connection, state), bypasses=_find_bypasses(state, links)
+        extras, superuser_code=_read_superuser_code(connection, state), bypasses=read_bypasses(connection, state, links)
     )
 
 
@@ -84,24 +79,6 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
         return {}
     code = read_owner_code(connection, [each.object_id for each in candidates])
     return {each.object_id: users for each, users in select_gaining_users(candidates, code, state).items()}
-
-
-def _find_bypasses(state: Snapshot, links: RowSources) -> dict[int, set[int]]:
-    """Return, by relation, the grantees for which a run would report a way around row security unless it is named."""
-    relations = links.find_between(links.row_security, [*links.sources, *links.parents, *links.children])
-    if not relations:
-        return {}
-    grants = Grants(state)
-    exposures = Exposures(grants, links, relations)
-    exposed = {privilege: exposures.find_around_row_security(privilege) for privilege in ROW_PRIVILEGES}
-    bypasses = defaultdict(set)
-    for group in [each for each in state.groups if each.kind in TABLE_KINDS]:
-        for item in [each for each in group.members.objects() if each.oid in relations]:
-            for grantee, privilege, _grantor in group.acl.entries:
-                members = grants.roles.find_reaching(IMMEDIATE, grants.roles.collect([grantee]) or PUBLIC_BIT)
-                if grantee != group.owner and members & sum(exposed.get(privilege, {}).get(item.oid, {}).values()):
-                    bypasses[item.oid].add(grantee)
-    return bypasses
 
 
 def accounts_for_everything(db: Database, manifest: Mapping[str, Any], records: Records) -> bool:

@@ -45,11 +45,12 @@ OMISSION_LABELS = {
 
 
 def list_warnings(exported: ExportedManifest) -> list[Finding]:
-    """Return warnings about the schemas that were omitted entirely, and about the ways around row security."""
+    """Return warnings about the schemas that were omitted entirely, and about the ways around restrictions."""
     warnings = []
     if exported.bypasses:
-        message = f"the export accepts that roles can bypass row security through {join_names(exported.bypasses)}"
-        hint = "To close such an object, take it out of the entries that name it, and follow the next plan's hint."
+        names = join_names(exported.bypasses)
+        message = f"the export accepts that roles can bypass row security or a closed system catalog through {names}"
+        hint = "To close such an object, delete allow_bypass from its entry, and follow the next plan's hint."
         warnings.append(Finding.warning("restriction_bypassed", message, objects=exported.bypasses, hint=hint))
     for omission in exported.omissions:
         if omission.kind == "schema" and omission.object is not None:

@@ -19,6 +19,7 @@ from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch, fetch_optional, read
 from ..model.acl import Acl
 from ..model.object_id import ObjectId
+from .bypasses import Bypasses
 
 # This returns a few hundred rows for built-in objects, plus those of extensions.
 _INITIAL = f"""
@@ -135,7 +136,7 @@ class ExportCatalog:
         supertypes: The OIDs of the tables whose inheritance children are tables in their own right, not partitions.
         serials: The sequences of serial columns, by table OID.
         superuser_code: The roles that gain a superuser's privileges through each view or function.
-        bypasses: The grantees whose members get around row security through each relation, by its OID.
+        bypasses: The ways around row security, and around the privileges on system catalogs.
     """
 
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
@@ -148,7 +149,7 @@ class ExportCatalog:
     supertypes: frozenset[int] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     superuser_code: Mapping[ObjectId, Set[int]] = field(default_factory=dict)
-    bypasses: Mapping[int, Set[int]] = field(default_factory=dict)
+    bypasses: Bypasses = field(default_factory=Bypasses)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog:

@@ -70,14 +70,16 @@ class PrivilegeReader:
             excepted=target.elements("except"),
             without_implied=self.without_implied,
             until=fields["until"],
+            allow_bypass=bool(fields["allow_bypass"]),
         )
         grants = []
         for object_type in target.elements("type"):
             grants += self._expand_type(fields, template, object_type, in_profile)
 
         check_expiry_conflicts(self.report, fields, ("exclusive", "with_grant_option", "state"))
-        if template.exclusive and not template.present:
-            self.report.add(fields.path_of("exclusive"), "cannot be combined with state: absent", "Remove one of them.")
+        for key in ("exclusive", "allow_bypass"):
+            if fields[key] and not template.present:
+                self.report.add(fields.path_of(key), "cannot be combined with state: absent", "Remove one of them.")
         for grant in grants:
             self._check_future(fields, grant, in_profile)
         return grants
@@ -87,9 +89,9 @@ class PrivilegeReader:
     ) -> list[GrantEntry]:
         """Return a copy of the template for each schema and name of one object type."""
         kinds = self.covers[object_type]
-        if template.columns and not KINDS[kinds[0]].column_privileges:
+        if (template.columns or template.allow_bypass) and not KINDS[kinds[0]].column_privileges:
             message = f"is allowed only for {', '.join(_TYPES_WITH_COLUMNS)}, not for the type {object_type}"
-            self.report.add(fields.path_of("columns"), message)
+            self.report.add(fields.path_of("columns" if template.columns else "allow_bypass"), message)
             return []
         on_columns = not fields.is_omitted("columns")
         privileges = self._read_privileges(fields, object_type, on_columns=on_columns)

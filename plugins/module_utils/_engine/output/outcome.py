@@ -17,6 +17,7 @@ from ..common.findings import Finding
 from ..common.remedies import Outstanding
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
+from ..model.inheritance import TableName
 from ..model.parts import CLUSTER
 from ..model.records import Records
 from ..model.server import Server
@@ -74,6 +75,8 @@ class Outcome:
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
         open_access: The access that contradicts a closing entry both before and after the plan.
+        accepted_bypasses: For a report, the restrictions that ``allow_bypass`` lets roles bypass after the plan, by
+            the grantee's name, the relation and the privilege.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         outstanding: What suggested removals wait for, such as access that the plan gives and the SQL does not.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
@@ -93,6 +96,7 @@ class Outcome:
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     open_access: tuple[Finding, ...] = ()
+    accepted_bypasses: Mapping[tuple[str, TableName, str], str] = field(default_factory=dict)
     unrevoked: tuple[Finding, ...] = ()
     outstanding: Outstanding = field(default=Outstanding())
     unterminated_roles: frozenset[str] = frozenset()

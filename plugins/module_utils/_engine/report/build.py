@@ -110,7 +110,9 @@ def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, 
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "rows": list_review_rows(overview, policy, outcome.plan.changes, temporary, applied=applied),
+        "rows": list_review_rows(
+            overview, policy, outcome.plan.changes, temporary, outcome.accepted_bypasses, applied=applied
+        ),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
     }

@@ -17,7 +17,7 @@ from typing import Any, Callable, NamedTuple, Optional
 from ..access.effective import EffectiveAccess
 from ..access.role_sets import IMMEDIATE, RoleSet, list_bits
 from ..common.grouping import group_by, select
-from ..common.privileges import KINDS, PUBLIC_OID, is_predefined
+from ..common.privileges import COVERS, KINDS, PUBLIC_OID, is_predefined
 from ..explain.model import (
     ABSENT,
     BY_PUBLIC,
@@ -44,6 +44,7 @@ from ..explain.reasons import ReasonFinder
 from ..model.acl import Acl
 from ..model.changes import Change, RevokeDefault
 from ..model.desired_state import TemporaryMembership
+from ..model.inheritance import TableName
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.grant_entries import MANIFEST_TYPES, order_privileges
@@ -54,6 +55,8 @@ from .review_terms import ReviewRow
 
 #: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
 SchemaCheck = Callable[[str, Optional[str]], bool]
+
+_Bypasses = Mapping[tuple[str, TableName, str], str]
 
 _SOURCES = {
     DIRECT: terms.SOURCE_GRANTED,
@@ -88,6 +91,7 @@ class _RowKey(NamedTuple):
     status: str
     entry: str | None
     until: datetime | None
+    bypass: str | None = None
 
 
 class _LoginLists:
@@ -120,6 +124,7 @@ def list_review_rows(
     policy: Policy,
     changes: Sequence[Change],
     temporary: Iterable[TemporaryMembership],
+    bypasses: _Bypasses,
     *,
     applied: bool,
 ) -> list[ReviewRow]:
@@ -130,6 +135,7 @@ def list_review_rows(
         policy: The compiled manifest.
         changes: The plan's changes.
         temporary: The temporary memberships.
+        bypasses: See ``Outcome.accepted_bypasses``.
         applied: Whether these changes have been made.
     """
     if applied:
@@ -148,7 +154,7 @@ def list_review_rows(
     memberships = [option for option in overview.memberships if option.plan != not_current]
 
     rows = list(_list_login_rows(access, policy, overview))
-    rows += _list_privilege_rows(privileges, access.state, policy)
+    rows += _list_privilege_rows(privileges, access.state, policy, bypasses)
     rows += _list_attribute_rows(access.state, overview.after.state, policy)
     rows += _list_default_privilege_rows(access.state, pending, policy, overview.reasons)
     rows += _list_membership_rows(memberships, policy, temporary)
@@ -209,7 +215,9 @@ def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, 
     return {"type": type_, "schema": schema, "name": names}
 
 
-def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot, policy: Policy) -> list[ReviewRow]:
+def _list_privilege_rows(
+    explanations: Iterable[Explanation], state: Snapshot, policy: Policy, bypasses: _Bypasses
+) -> list[ReviewRow]:
     privileges_by_key: dict[_RowKey, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     schema_totals: dict[tuple[str, str | None], int] = {}
     for explanation in explanations:
@@ -217,9 +225,12 @@ def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot, p
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
-        privileges_by_name = privileges_by_key[_make_key(explanation)]
-        for name in names:
-            privileges_by_name[name].add(held.privilege)
+        accepted = bypasses if held.kind in COVERS["table"] else {}
+        keys = [(held.role, TableName(held.schema or "", name), held.privilege) for name in names]
+        for bypass, same in group_by(keys, accepted.get).items():
+            privileges_by_name = privileges_by_key[_make_key(explanation)._replace(bypass=bypass)]
+            for _role, relation, privilege in same:
+                privileges_by_name[relation.name].add(privilege)
 
     can_use_schema = make_schema_check(state)
     rows = []
@@ -279,6 +290,8 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
         row["columns"] = list(key.columns)
     if key.grant_option:
         row["with_grant_option"] = True
+    if key.bypass:
+        row["accepted_bypass"] = key.bypass
     return row
 
 

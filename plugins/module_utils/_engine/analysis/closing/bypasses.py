@@ -4,76 +4,85 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the ways around row security and hidden columns that roles have without an entry that names them."""
+"""Find the ways around restrictions that roles have after a plan, and whether an entry accepts them."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
+from functools import cached_property
 from typing import NamedTuple
 
 from ...access.exposure import Exposure, Exposures
 from ...access.grants import TABLE_KINDS, GroupKey
-from ...access.policies import ROW_PRIVILEGES
-from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits, split_roles
-from ...access.view_access import UPDATABLE_BITS
-from ...common.findings import Finding, join_names, sort_findings
-from ...common.grouping import group_by
-from ...common.patterns import is_pattern
+from ...access.object_lookup import LocatedObject, ObjectLookup
+from ...access.restrictions import Limit, Restriction
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits, split_roles
+from ...model.inheritance import TableName
 from ...model.objects import Object, ObjectGroup, ObjectList
-from ...model.row_sources import RowSources, ViewColumns
 from ...planner.decision import Decision
-from ...planner.diff.privileges.binding import find_grantee
-from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, Grantees
+from ...planner.diff.privileges.bound_entries import NEVER, NO_PRIVILEGES, Grantees
+from ...planner.diff.privileges.declarations import Declaration
 from ...planner.diff.privileges.defaults import find_allowed
 from ...planner.diff.privileges.objects import get_schema_name
-from .openings import Acls, Sides, name_roles
+from .openings import Acls, Sides, Status
 
-#: By the name of a column and a privilege, the OIDs of the roles from which it is hidden on each relation.
-HiddenColumns = Mapping[tuple[str, str], Mapping[int, Collection[int]]]
 
-_GUARD_ADVICE = "To keep them closed, list their unqualified names under except in the entry with the pattern"
-_DRIFT_ADVICE = "Revoke {} with state: absent or, for a role without an override in a managed schema, with except"
+class Way(NamedTuple):
+    """A relation, and the restricted table that it leads to."""
+
+    relation: LocatedObject
+    table: LocatedObject
 
 
 class Bypass(NamedTuple):
-    """A relation through which roles get around a restriction.
+    """Relations through which roles get around equivalent restrictions with one holder's privilege.
 
     Attributes:
-        relation: Its OID.
-        label: Its qualified name.
-        is_view: Whether it is a view.
-        privilege: The privilege that they use on it.
-        holder: The name of the role that holds this privilege.
-        roles: The names of the restricted roles.
-        table: The qualified name of the restricted table.
-        column: The hidden column, or None for row security.
-        is_new: Whether the plan gives them the relation.
+        status: Whether the plan opens them, they are open already, or an entry accepts them.
+        limit: The kind of the restrictions.
+        hidden: The hidden column, or an empty string.
+        privilege: The privilege.
+        holder: The name of the role that holds it, or PUBLIC.
+        ways: The relations.
+        roles: The names of the restricted roles. They are omitted if an entry accepts the relations.
+        column: The column on which it holds the privilege, or None for the whole relations.
+        is_narrowed: Whether it holds that column in place of the whole relations, because another one is hidden.
+        ends: When the manifest lets the privilege expire.
+        parents: The restricted tables whose descendants these are, and that the holder has for at least as long.
+        is_newly_closed: Whether the plan takes the restricted data itself away from one of the roles.
     """
 
-    relation: int
-    label: str
-    is_view: bool
+    status: Status
+    limit: Limit
+    hidden: str
     privilege: str
     holder: str
-    roles: tuple[str, ...]
-    table: str
-    column: str | None
-    is_new: bool
+    ways: Sequence[Way]
+    roles: tuple[str, ...] = ()
+    column: str | None = None
+    is_narrowed: bool = False
+    ends: datetime = NEVER
+    parents: frozenset[TableName] = frozenset()
+    is_newly_closed: bool = False
 
 
-def find_hidden_columns(decision: Decision) -> HiddenColumns:
-    """Return the columns that entries with ``state: absent`` hide."""
-    hiding = decision.desired.hiding_sources
-    hidden: dict[tuple[str, str], dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
-    for group, _schema, subset in decision.differences.comparison.compared if hiding else ():
-        for grantee, wanted in subset.declared.grantees.items() if group.column else ():
-            for privilege in wanted.absent.intersection(ROW_PRIVILEGES):
-                if not hiding.isdisjoint(wanted.sources.get(privilege, ())):
-                    for item in subset.objects or group.members.objects():
-                        hidden[str(group.column), privilege][item.oid].add(grantee)
-    return hidden
+class _Case(NamedTuple):
+    """What the verdict on a relation depends on, besides its group. Thousands of views and partitions can share one.
+
+    Attributes:
+        exposure: The way around a restriction, from ``Exposure.generalize``.
+        had_relation: The roles that could use the privilege on the relation before the plan.
+        had_table: The roles that could use the data that an entry closes before the plan.
+        on_columns: The declarations on the columns for which consent is enough.
+    """
+
+    exposure: Exposure
+    had_relation: RoleSet
+    had_table: RoleSet
+    on_columns: tuple[Declaration, ...]
 
 
 class BypassFinder:
@@ -81,157 +90,166 @@ class BypassFinder:
 
     Args:
         decision: The plan.
-        sides: The privileges before and after it. The second side has all of ``relations``.
-        links: The links between relations.
-        relations: The OIDs of the restricted tables, and of the relations that lead from the plan's objects to them.
+        sides: The privileges before and after it, on all the relations of ``exposures``.
+        exposures: The ways around restrictions after it.
     """
 
-    def __init__(self, decision: Decision, sides: Sides, links: RowSources, relations: set[int]) -> None:
+    def __init__(self, decision: Decision, sides: Sides, exposures: Exposures) -> None:
         self._decision = decision
         self._sides = sides
         self._roles = sides.after.roles
-        self._exposures = Exposures(sides.after, links, relations)
-        self._defaults = decision.differences.comparison.defaults
-        self._groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS and not group.extension]
-        self._naming: dict[tuple[str | None, str | None], set[str]] = defaultdict(set)
-        for entry in decision.desired.grants:
-            if entry.present and entry.kind in TABLE_KINDS and not is_pattern(entry.name):
-                self._naming[entry.schema, entry.name].update(entry.roles)
+        self._exposures = exposures
+        self._comparison = decision.differences.comparison
+        grants = decision.desired.grants
+        self._accepted_columns = {column for entry in grants if entry.allow_bypass for column in entry.columns}
+        self._consenting: dict[tuple[Declaration, str, datetime], RoleSet] = {}
+        self._working: dict[Restriction, set[tuple[int, str]]] = {}
 
-    def find(self, hidden: HiddenColumns, views: Mapping[int, ViewColumns]) -> Iterator[Bypass]:
-        """Yield the bypasses. ``views`` has the columns of the views above the hidden columns."""
-        for privilege in ROW_PRIVILEGES:
-            if any(self._list_grantees(group, privilege) for group in self._groups):
-                yield from self._find_users(privilege, self._exposures.find_around_row_security(privilege))
+    def find(self, restrictions: Collection[Restriction]) -> Iterator[Bypass]:
+        """Yield the ways around some restrictions on the plan's relations, except those of extensions."""
+        exposed = self._exposures.index(restrictions)
+        for group in self._decision.after.groups if exposed else ():
+            if group.kind in TABLE_KINDS and not group.extension:
+                yield from self._search_group(group, exposed)
 
-        for (column, privilege), by_table in hidden.items():
-            roles = {oid: self._select_excluded(oid, column, privilege, oids) for oid, oids in by_table.items()}
-            exposed, showing = self._exposures.find_around_column(column, privilege, roles, views)
-            yield from self._find_users(privilege, exposed, column, showing)
+    def _search_group(self, group: ObjectGroup, exposed: Mapping[int, Sequence[Exposure]]) -> Iterator[Bypass]:
+        holders = defaultdict(set)
+        for entry in group.acl.entries:
+            if entry.grantee != group.owner:
+                holders[entry.privilege].add(entry.grantee)
+        items = [item for item in group.members.objects() if item.oid in exposed] if holders else []
+        if not items:
+            return
+        schema = get_schema_name(group, self._decision.after)
+        tables = replace(group, column=None, members=ObjectList.of(items))
+        for objects, declared in self._comparison.declarations.split(tables, schema):
+            cases = defaultdict(list)
+            for item in objects or items:
+                for exposure in exposed[item.oid]:
+                    if exposure.privilege in holders and exposure.applies_to(group.column):
+                        cases[self._classify(group, schema, item, exposure)].append(exposure)
+            layers = [declared.grantees]
+            layers += find_allowed(self._comparison.defaults, group.owner, schema, group.kind, declared.ancestry)
+            for case, exposures in cases.items():
+                privilege = case.exposure.privilege
+                relevant = holders[privilege]
+                if not case.exposure.restriction.limit.is_declared:
+                    # The restriction is not the manifest's own, so only the privileges that it accounts for matter.
+                    own = [*layers, *(each.grantees for each in case.on_columns if group.column)]
+                    relevant = {oid for oid in relevant if any(_mentions(each, oid, privilege) for each in own)}
+                yield from self._judge(case, exposures, declared, group.column, relevant)
 
-    def _select_excluded(self, oid: int, column: str, privilege: str, roles: Collection[int]) -> RoleSet:
-        """Return those of the roles and of their members that cannot use a column on its own table."""
-        table = self._exposures.lookup.find_relation(oid)
-        if table is None:
-            return 0
-        acls = Acls.look_up(self._sides.after, table.key._replace(column=column), oid)
-        excluded = self._roles.collect(roles)
-        for role in split_roles(excluded & ~PUBLIC_BIT):
-            excluded |= self._roles.find_reaching(IMMEDIATE, role)
-        return excluded & ~acls.find_users(privilege)
+    def _classify(self, group: ObjectGroup, schema: str | None, item: Object, exposure: Exposure) -> _Case:
+        restriction, before = exposure.restriction, self._sides.before
+        had = Acls.look_up(before, GroupKey(group.kind, schema, group.column), item.oid).find_users(exposure.privilege)
+        had_table = 0
+        if restriction.limit.is_declared:
+            key = self._exposures.relations[restriction.table].key._replace(
+                column=min(restriction.columns, default=None)
+            )
+            had_table = Acls.look_up(before, key, restriction.table).find_users(restriction.privilege)
 
-    @staticmethod
-    def _list_grantees(group: ObjectGroup, privilege: str) -> set[int]:
-        return {entry.grantee for entry in group.acl.entries if entry.privilege == privilege} - {group.owner}
+        columns = sorted(exposure.columns) if exposure.columns <= self._accepted_columns else []
+        on_columns = []
+        for column in [group.column] if group.column else columns:
+            single = replace(group, column=column, members=ObjectList.of([item]))
+            on_columns += [subset.declared for subset in self._comparison.declarations.split(single, schema)]
+        return _Case(exposure.generalize(), had, had_table, tuple(on_columns))
 
-    def _find_users(
-        self,
-        privilege: str,
-        exposed: Mapping[int, Exposure],
-        column: str | None = None,
-        showing: Mapping[int, Collection[str]] | None = None,
+    def _judge(
+        self, case: _Case, exposures: Sequence[Exposure], declared: Declaration, column: str | None, holders: set[int]
     ) -> Iterator[Bypass]:
-        """Yield the bypasses on the exposed relations, or on the columns in ``showing``."""
-        for group in self._groups if exposed else ():
-            grantees = self._list_grantees(group, privilege)
-            items = [item for item in group.members.objects() if grantees and item.oid in exposed]
-            if showing is not None and group.column is not None:
-                items = [item for item in items if group.column in showing[item.oid]]
-            if not items:
+        """Yield the bypasses of each holder through the relations of one case."""
+        exposure, restriction = exposures[0], exposures[0].restriction
+        privilege = exposure.privilege
+        hidden = restriction.columns[0] if restriction.limit is Limit.HIDDEN_COLUMN else ""
+        ways = self._list_ways(exposures)
+        for holder in holders:
+            users = self._exposures.find_users(exposure, holder)
+            if not users:
                 continue
-            schema = get_schema_name(group, self._decision.after)
-            key = GroupKey(group.kind, schema, group.column)
-            declarations = self._decision.differences.comparison.declarations
-            for objects, declared in declarations.split(replace(group, members=ObjectList.of(items)), schema):
-                holders = grantees
-                if column is None:
-                    # Row security is not the manifest's own, so only the privileges that it accounts for matter.
-                    allowed = find_allowed(self._defaults, group.owner, schema, group.kind, declared.ancestry)
-                    layers = [declared.grantees, *allowed]
-                    holders = {oid for oid in grantees if any(_mentions(each, oid, privilege) for each in layers)}
-                for item in objects or items:
-                    yield from self._describe(key, item, privilege, holders, exposed[item.oid], column)
+            wanted = declared.grantees.get(holder, NO_PRIVILEGES)
+            own = case.on_columns[0].grantees.get(holder, NO_PRIVILEGES) if column else wanted
+            ends = own.ends.get(privilege, NEVER)
+            name = self._sides.after.state.ref(holder).name
+            bypass = Bypass(Status.ACCEPTED, restriction.limit, hidden, privilege, name, ways, ends=ends)
 
-    def _describe(
-        self, key: GroupKey, item: Object, privilege: str, holders: set[int], exposure: Exposure, column: str | None
-    ) -> Iterator[Bypass]:
-        state = self._sides.after.state
-        after = Acls.look_up(self._sides.after, key, item.oid)
-        named = [find_grantee(name, state) for name in self._naming.get((key.schema, item.name), ())]
-        accepted = self._roles.reach(
-            IMMEDIATE, after.owner | self._roles.collect(each for each in named if each is not None)
-        )
-        for holder in sorted(holders, key=lambda oid: state.ref(oid).name):
-            bit = self._roles.bits.get(holder, 0)
-            users = after.select_users(self._roles.find_reaching(IMMEDIATE, bit)) & ~accepted & ~self._roles.unreported
-            for table, restricted in exposure.items():
-                if not users & restricted:
-                    continue
-                had_access = Acls.look_up(self._sides.before, key, item.oid).find_users(privilege)
-                source = self._exposures.lookup.find_relation(table)
-                for is_new, roles in (
-                    (True, users & restricted & ~had_access),
-                    (False, users & restricted & had_access),
-                ):
-                    if roles and source:
-                        names = [
-                            self._roles.names[each] for each in list_bits(PUBLIC_BIT if roles & PUBLIC_BIT else roles)
-                        ]
-                        yield Bypass(
-                            relation=item.oid,
-                            label=f"{key.schema}.{item.name}",
-                            is_view=key.kind == "view",
-                            privilege=privilege,
-                            holder=state.ref(holder).name,
-                            roles=tuple(names),
-                            table=source.label,
-                            column=column,
-                            is_new=is_new,
-                        )
+            others = self._exposures.find_users(exposure, holder, self._find_consenting(case, declared, ends))
+            if users & ~others:
+                yield bypass._replace(is_newly_closed=bool(users & ~others & case.had_table))
+            if others:
+                parents = self._find_parents(ways, holder, privilege, ends)
+                bypass = bypass._replace(column=column, is_narrowed=privilege in wanted.withheld, parents=parents)
+                yield from self._divide(bypass, exposures, others, case.had_relation)
+
+    def _divide(self, bypass: Bypass, exposures: Sequence[Exposure], users: RoleSet, had: RoleSet) -> Iterator[Bypass]:
+        """Yield the part of a bypass that the plan opens, and the part that is open already."""
+        new = self._find_newcomers(users & ~had, had, exposures[0].restriction.subjects)
+        is_open = [self._was_working(exposure) for exposure in exposures]
+        working = [way for way, was_working in zip(bypass.ways, is_open) if was_working]
+        repaired = [way for way, was_working in zip(bypass.ways, is_open) if not was_working]
+        parts = ((Status.NEW, users, repaired), (Status.NEW, new, working), (Status.EXISTING, users & ~new, working))
+        for status, roles, ways in parts:
+            if roles and ways:
+                names = (self._roles.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
+                yield bypass._replace(status=status, roles=tuple(names), ways=ways)
+
+    def _find_newcomers(self, gaining: RoleSet, had: RoleSet, subjects: RoleSet) -> RoleSet:
+        """Return the roles that gain a relation, unless they are restricted only as members of groups that had it."""
+        newcomers = 0
+        for subject in split_roles(subjects) if gaining else ():
+            members = self._roles.find_reaching(IMMEDIATE, subject)
+            if members & gaining:
+                newcomers |= members & gaining & ~self._roles.reach(AFTER_SET_ROLE, members & had)
+        return newcomers
+
+    def _was_working(self, exposure: Exposure) -> bool:
+        """Return whether the owners of the views on a way had the privileges on their sources before the plan."""
+        restriction = exposure.restriction
+        if self._sides.before is self._sides.after:
+            return True
+        if restriction not in self._working:
+            before = self._exposures.find(restriction, self._lookup_before)
+            self._working[restriction] = {(each.relation, each.privilege) for each in before}
+        return (exposure.relation, exposure.privilege) in self._working[restriction]
+
+    @cached_property
+    def _lookup_before(self) -> ObjectLookup:
+        return ObjectLookup(self._sides.before)
+
+    def _find_consenting(self, case: _Case, declared: Declaration, ends: datetime) -> RoleSet:
+        """Return the roles whose entries accept the relations, or all columns in question, at least until ``ends``."""
+        privilege = case.exposure.privilege
+        for each in (declared, *case.on_columns):
+            if (each, privilege, ends) not in self._consenting:
+                times = {oid: wanted.accepted.get(privilege) for oid, wanted in each.grantees.items()}
+                lasting = (oid for oid, time in times.items() if time is not None and time >= ends)
+                self._consenting[each, privilege, ends] = self._roles.collect(lasting)
+        on_columns = self._roles.all if case.on_columns else 0
+        for each in case.on_columns:
+            on_columns &= self._consenting[each, privilege, ends]
+        return self._consenting[declared, privilege, ends] | on_columns
+
+    def _list_ways(self, exposures: Sequence[Exposure]) -> list[Way]:
+        relations = self._exposures.relations
+        return [Way(relations[each.relation], relations[each.restriction.table]) for each in exposures]
+
+    def _find_parents(self, ways: Sequence[Way], holder: int, privilege: str, ends: datetime) -> frozenset[TableName]:
+        parents = set()
+        children = [way for way in ways if way.relation.key.kind == "table" and way.relation is not way.table]
+        for table in {get_table_name(way.table) for way in children}:
+            wanted = self._comparison.declarations.find_on_table(table).grantees.get(holder, NO_PRIVILEGES)
+            if privilege in wanted.granted | wanted.withheld and wanted.ends[privilege] >= ends:
+                parents.add(table)
+        return frozenset(parents)
+
+
+def get_table_name(relation: LocatedObject) -> TableName:
+    """Return the schema and the name of a relation."""
+    return TableName(str(relation.key.schema), relation.item.name)
 
 
 def _mentions(grantees: Grantees, oid: int, privilege: str) -> bool:
     """Return whether entries grant or permit a privilege, or leave it out of a pattern without revoking it."""
     wanted = grantees.get(oid, NO_PRIVILEGES)
     return any(privilege in each for each in (wanted.granted, wanted.tolerated, wanted.ruled_out, wanted.excepted))
-
-
-def list_unverified_writes(bypasses: Sequence[Bypass]) -> list[Bypass]:
-    """Return the bypasses that exist only if their view is updatable."""
-    reading = {each._replace(privilege="") for each in bypasses if each.privilege == "SELECT"}
-    return [each for each in bypasses if each.is_view and each._replace(privilege="") not in reading]
-
-
-def omit_impossible_writes(bypasses: Sequence[Bypass], updatable: Mapping[int, int]) -> list[Bypass]:
-    """Return the bypasses without the writes that their views reject, given the ``UPDATABLE_BITS`` of each view."""
-    unverified = set(list_unverified_writes(bypasses))
-    return [
-        each
-        for each in bypasses
-        if each not in unverified or updatable.get(each.relation, 0) & UPDATABLE_BITS[each.privilege]
-    ]
-
-
-def report_bypasses(bypasses: Sequence[Bypass]) -> tuple[list[Finding], list[Finding]]:
-    """Return the guards for the new bypasses, and the warnings about the others."""
-    guards, warnings = [], []
-    for (is_new, holder, column), same in group_by(
-        bypasses, lambda each: (each.is_new, each.holder, each.column)
-    ).items():
-        roles = sorted({name for each in same for name in each.roles})
-        objects = sorted({each.label for each in same})
-        restriction = "row security on" if column is None else f'hidden column "{column}" of'
-        message = (
-            f"{name_roles(roles)} {'would be able to' if is_new else 'can'} bypass {restriction} "
-            f"{join_names(sorted({each.table for each in same}))} through {join_names(objects)}"
-        )
-        privileges = ", ".join(name for name in ROW_PRIVILEGES if any(each.privilege == name for each in same))
-        advice = _GUARD_ADVICE if is_new else _DRIFT_ADVICE.format(privileges)
-        hint = f'{advice}. To accept them, name them in an entry for "{holder}".'
-        if is_new:
-            guards.append(
-                Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))
-            )
-        else:
-            warnings.append(Finding.warning("restriction_bypassed", message, roles=roles, objects=objects, hint=hint))
-    return sort_findings(guards), sort_findings(warnings)

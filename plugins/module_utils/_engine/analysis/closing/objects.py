@@ -104,7 +104,7 @@ class ObjectOpenings:
             return
         entries = [self._closing[each] for each in wanted.sources.get(privilege, ()) if each in self._closing]
         # A hidden column is reported as that column, and an absent table as that table.
-        on_column = [entry.source for entry in entries if entry.is_absent and entry.columns and after.key.column]
+        on_column = [entry.source for entry in entries if entry.is_absent and after.key.column in entry.columns]
         on_object = [entry.source for entry in entries if entry.is_absent and not entry.columns]
         if not (on_column or on_object):
             return

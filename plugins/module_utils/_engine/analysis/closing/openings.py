@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from functools import cached_property
@@ -21,6 +21,7 @@ from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...model.desired_state import DesiredState
+from ...model.objects import ObjectGroup
 from ...model.snapshot import Snapshot
 from ..chains import ChainDescriptions
 
@@ -91,6 +92,13 @@ class Sides:
         sides = Sides(self._before, after, self._desired)
         sides.before = self.before
         return sides
+
+    def add_objects(self, before: Sequence[ObjectGroup], after: Sequence[ObjectGroup]) -> Sides:
+        """Return the sides with further objects, as they are before and after the plan."""
+        start = replace(self._before, groups=(*self._before.groups, *before))
+        if self._after is self._before:
+            return Sides(start, start, self._desired)
+        return Sides(start, replace(self._after, groups=(*self._after.groups, *after)), self._desired)
 
 
 def _omit_temporary(state: Snapshot, desired: DesiredState) -> Snapshot:

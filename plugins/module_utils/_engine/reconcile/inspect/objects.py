@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 
 from ...catalog.built_in import add_initial_state
 from ...catalog.cluster import check_cluster, query_settings, read_cluster
-from ...catalog.columns import query_all_columns
+from ...catalog.columns import query_all_columns, query_generated_columns
 from ...catalog.default_acls import query_default_acls
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
@@ -31,7 +31,7 @@ from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
 from ...model.not_read import NOT_READ
-from ...model.options import Options
+from ...model.options import EXPIRY_MODE, Options
 from ...model.policy import PGROLES, DefaultPrivilegeEntry, GrantEntry, Policy
 from ...model.records import Records
 from ...model.row_sources import RowSources
@@ -112,12 +112,13 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         desired, scope = extend_to_cluster(desired, scope, snapshot)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    has_objects, with_acl, all_columns, row_sources, foreign_tables, *results = read_together(
+    has_objects, with_acl, all_columns, generated, row_sources, foreign_tables, *results = read_together(
         connection,
         query_has_user_objects(needed=desired.database_owner is not None),
         query_schemaless_objects_with_acl(needed=scope.complete),
         query_all_columns(list_closed_columns(desired)),
-        query_row_sources(needed=_grants_tables(desired), hides_columns=bool(desired.hiding_sources)),
+        query_generated_columns(list_closed_columns(desired)),
+        query_row_sources(needed=_needs_row_sources(desired, options), restricts=_restricts_tables(desired)),
         query_foreign_tables(needed=PGROLES in desired.formats.values()),
         query_inheritance(),
         query_objects(schemas),
@@ -158,6 +159,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         look_up_routines(connection, desired, snapshot),
         columns=add_columns(columns, all_columns),
         all_columns=all_columns,
+        generated=generated,
         serials=serials,
         untrusted=untrusted,
         foreign_tables=foreign_tables,
@@ -170,9 +172,16 @@ def read_row_sources(connection: Connection, inspection: Inspection) -> RowSourc
     return inspection.row_sources if inspection.row_sources.sources else read(connection, query_row_sources())
 
 
-def _grants_tables(policy: Policy) -> bool:
+def _needs_row_sources(policy: Policy, options: Options) -> bool:
+    """Return whether a run checks the ways around restrictions. An expiry does not, so that nothing can delay it."""
     entries: list[GrantEntry | DefaultPrivilegeEntry] = [*policy.grants, *policy.default_privileges]
-    return any(entry.present and entry.kind in COVERS["table"] for entry in entries)
+    grants_tables = any(entry.present and entry.kind in COVERS["table"] for entry in entries)
+    is_expiry = options.planning.policy.mode in (EXPIRY_MODE, "expired_only")
+    return (grants_tables or bool(policy.hiding_sources)) and not is_expiry
+
+
+def _restricts_tables(policy: Policy) -> bool:
+    return bool(policy.hiding_sources or policy.closing_sources)
 
 
 def _await_first_migration(desired: DesiredState) -> DesiredState:

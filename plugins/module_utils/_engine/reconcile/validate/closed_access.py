@@ -8,26 +8,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
+from ...access.exposure import Exposures
 from ...access.grants import TABLE_KINDS
-from ...analysis.closing.bypasses import (
-    Bypass,
-    BypassFinder,
-    find_hidden_columns,
-    list_unverified_writes,
-    omit_impossible_writes,
-    report_bypasses,
-)
+from ...access.view_access import accepts_command
+from ...analysis.closing.bypass_findings import index_accepted_bypasses, note_accepted_bypasses, report_bypasses
+from ...analysis.closing.bypasses import Bypass, BypassFinder
+from ...analysis.closing.closed_data import find_closed_data, list_declared_restrictions, warn_about_repeated_columns
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.openings import Sides, Status
 from ...analysis.closing.usage import report_unusable_privileges
 from ...catalog.code_use import query_updatable
 from ...catalog.objects import query_objects
-from ...catalog.row_sources import query_view_columns
+from ...catalog.row_sources import query_column_use
 from ...common.driver import Connection
-from ...common.findings import INFO, PREREQUISITES
+from ...common.findings import ERROR, INFO, PREREQUISITES, WARNING, sort_findings
 from ...db.queries import read, read_together
+from ...model.objects import ObjectGroup
 from ...model.options import Options
 from ...model.prediction.databases import remove_database
 from ...model.prediction.predict import predict
@@ -58,34 +57,62 @@ def assess_closed_access(connection: Connection, proposal: Proposal, assessment:
         for finding in report_unusable_privileges(decision, sides):
             (assessment.notes if finding.severity == INFO else assessment.warnings).append(finding)
 
-    guards, warnings = report_bypasses(_find_bypasses(connection, proposal, sides))
-    assessment.guards += guards
-    assessment.warnings += warnings
+    bypasses = _omit_impossible_writes(connection, _find_bypasses(connection, proposal, sides), options)
+    by_severity = {ERROR: assessment.guards, WARNING: assessment.warnings, INFO: assessment.notes}
+    for finding in sort_findings(
+        (
+            *report_bypasses(bypasses, decision.after.inheritance),
+            *note_accepted_bypasses(bypasses),
+            *warn_about_repeated_columns(decision, sides),
+        )
+    ):
+        by_severity[finding.severity].append(finding)
+    if options.report:
+        assessment.accepted_bypasses = index_accepted_bypasses(bypasses)
 
 
 def _find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> list[Bypass]:
     inspection, decision = proposal.inspection, proposal.decision
     links = inspection.row_sources
-    if not (links.sources or links.parents):
-        return []
-    after = decision.after
-    known = {item.oid for group in after.groups if group.kind in TABLE_KINDS for item in group.members.objects()}
-    hidden = find_hidden_columns(decision)
-    above_columns = links.find_between({oid for tables in hidden.values() for oid in tables}, known)
-    relations = above_columns | links.find_between(links.row_security, known)
+    closed = find_closed_data(decision)
+    tables = {*links.row_security, *links.catalogs, *(each.oid for each in closed)}
+    groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS] if tables else []
+    known = {item.oid for group in groups for item in group.members.objects()}
+    relations = links.find_between(tables, known)
     if not relations:
         return []
 
-    schemas = [] if relations <= known else list_uninspected_schemas(after, inspection.scope)
-    others, views = read_together(
-        connection, query_objects(schemas), query_view_columns(above_columns & links.sources.keys())
+    schemas = {links.catalogs[oid].schema for oid in (relations - known) & links.catalogs.keys()}
+    if relations - known - links.catalogs.keys():
+        schemas.update(list_uninspected_schemas(decision.after, inspection.scope))
+    with_columns = {each.oid for each in closed if each.key.column} | links.partly_closed_catalogs
+    others, columns = read_together(
+        connection, query_objects(schemas), query_column_use(links.find_between(with_columns, known))
     )
     if others:
-        # A retirement changes their owners.
-        state = replace(inspection.current or inspection.snapshot, groups=others)
-        others = predict(predict(state, inspection.preceding.changes), proposal.plan.changes).groups
-        sides = sides.with_after(replace(after, groups=(*after.groups, *others)))
+        sides = sides.add_objects(others, _predict_objects(proposal, others))
+    exposures = Exposures(sides.after, links, relations, replace(columns, generated=inspection.lookups.generated))
+    restrictions = exposures.list_restrictions(list(list_declared_restrictions(closed, sides)))
+    return list(BypassFinder(decision, sides, exposures).find(restrictions))
 
-    bypasses = list(BypassFinder(decision, sides, links, relations).find(hidden, views))
-    written = {each.relation for each in list_unverified_writes(bypasses)}
-    return omit_impossible_writes(bypasses, read(connection, query_updatable(written)))
+
+def _predict_objects(proposal: Proposal, groups: Sequence[ObjectGroup]) -> Sequence[ObjectGroup]:
+    """Return some unmanaged objects after a plan. A retirement changes their owners."""
+    inspection = proposal.inspection
+    state = replace(inspection.current or inspection.snapshot, groups=tuple(groups))
+    return predict(predict(state, inspection.preceding.changes), proposal.plan.changes).groups
+
+
+def _omit_impossible_writes(connection: Connection, bypasses: list[Bypass], options: Options) -> list[Bypass]:
+    """Return the bypasses that the task reports, without the writes that their views reject. This locks those views."""
+    bypasses = [
+        each for each in bypasses if each.status is not Status.ACCEPTED or each.is_newly_closed or options.report
+    ]
+    writes = [each for each in bypasses if each.privilege != "SELECT"]
+    views = {way.relation.item.oid for each in writes for way in each.ways if way.relation.key.kind == "view"}
+    updatable = read(connection, query_updatable(views))
+    possible = []
+    for each in bypasses:
+        if ways := [way for way in each.ways if accepts_command(updatable, way.relation.item.oid, each.privilege)]:
+            possible.append(each._replace(ways=ways))
+    return possible

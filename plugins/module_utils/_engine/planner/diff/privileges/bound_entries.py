@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
+from datetime import datetime, timezone
 from functools import lru_cache
 from typing import NamedTuple, Optional, Union
 
@@ -25,6 +26,9 @@ ObjectKey = Union[str, int]
 #: Positions in ``BoundEntries.entries``.
 Indexes = tuple[int, ...]
 
+#: The end of an entry without ``until``.
+NEVER = datetime.max.replace(tzinfo=timezone.utc)
+
 
 @dataclass(frozen=True)
 class Lookups:
@@ -36,6 +40,7 @@ class Lookups:
         columns: The OIDs of the relations that have a column, by its name.
         untrusted: The untrusted languages, on which no privileges can be granted.
         all_columns: The names of all columns, by the OID of each relation with one that an entry hides or reserves.
+        generated: By OID and column, the generated columns that are computed from a column that an entry hides.
         serials: The OIDs of the sequences behind a table's serial columns, by the table's OID.
         foreign_tables: The names of the foreign tables by schema, if the manifest has a pgroles file.
     """
@@ -45,6 +50,7 @@ class Lookups:
     columns: Mapping[str, frozenset[int]] = field(default_factory=dict)
     untrusted: Set[str] = frozenset()
     all_columns: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    generated: Mapping[int, Mapping[str, Sequence[str]]] = field(default_factory=dict)
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     foreign_tables: Mapping[str, Set[str]] = field(default_factory=dict)
 
@@ -67,6 +73,10 @@ class DesiredPrivileges:
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
         ruled_out: The privileges that no default privilege permits, because of ``except``, ``columns`` or a parent.
+        hidden: On a column, the ``absent`` privileges that an entry for that column hides, here or on a parent.
+        unaccepted: The ``hidden`` privileges of a parent that an entry grants by name, but without ``allow_bypass``.
+        ends: When the last entry that grants each privilege ends, here or on a parent.
+        accepted: The same for the entries with ``allow_bypass``.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -83,6 +93,10 @@ class DesiredPrivileges:
     tolerated_option: set[str] = field(default_factory=set)
     excepted: set[str] = field(default_factory=set)
     ruled_out: set[str] = field(default_factory=set)
+    hidden: set[str] = field(default_factory=set, compare=False)
+    unaccepted: set[str] = field(default_factory=set, compare=False)
+    ends: dict[str, datetime] = field(default_factory=dict, compare=False)
+    accepted: dict[str, datetime] = field(default_factory=dict, compare=False)
     sources: dict[str, list[str]] = field(default_factory=dict, compare=False)
 
     def list_sources(self, privileges: Iterable[str]) -> tuple[str, ...]:
@@ -117,6 +131,9 @@ class BoundEntry(NamedTuple):
         tolerated: Whether the entry only lets a child table keep the privileges, as during its parent's expiry.
         ruled_out: Whether the entry only keeps default privileges from permitting the privileges.
         expiring: Whether the entry has ``until``.
+        ends: The time of that expiry, unless the entry is implied.
+        hides: Whether the entry has ``state: absent`` for columns.
+        allow_bypass: The entry's key of that name.
     """
 
     grantees: tuple[int, ...]
@@ -131,6 +148,15 @@ class BoundEntry(NamedTuple):
     tolerated: bool = False
     ruled_out: bool = False
     expiring: bool = False
+    ends: datetime = NEVER
+    hides: bool = False
+    allow_bypass: bool = False
+
+
+def extend_times(times: dict[str, datetime], others: Mapping[str, datetime]) -> None:
+    """Add the times of other privileges, and keep the later one where both have a time."""
+    for privilege, time in others.items():
+        times[privilege] = max(time, times.get(privilege, time))
 
 
 def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[BoundEntry] = ()) -> Grantees:
@@ -202,8 +228,12 @@ def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
         wanted.implied.update(entry.privileges)
     elif entry.present:
         wanted.granted.update(entry.privileges)
+        ends = dict.fromkeys(entry.privileges, entry.ends)
+        extend_times(wanted.ends, ends)
+        extend_times(wanted.accepted, ends if entry.allow_bypass else {})
     else:
         wanted.absent.update(entry.privileges)
+        wanted.hidden.update(entry.privileges if entry.hides else ())
     if entry.present and not (entry.expiring or entry.tolerated):
         wanted.lasting.update(entry.privileges)
     if entry.option:

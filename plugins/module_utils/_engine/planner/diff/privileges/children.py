@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence, Set
 
-from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
+from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees, extend_times
 
 
 def find_ruled_out(wanted: DesiredPrivileges, exclusive: Iterable[str]) -> set[str]:
@@ -41,6 +41,7 @@ def follow_parents(
     Args:
         own: The privileges that the entries for the child itself declare.
         named: The privileges of the entries that name the child or the column, which override those of the parents.
+            For a hidden column, they do so only with ``allow_bypass``.
         parents: For each direct parent, its declared privileges and its exclusive ones.
     """
     grantees = set(own)
@@ -50,15 +51,23 @@ def follow_parents(
     combined = {}
     for grantee in grantees:
         by_name: set[str] = set()
+        accepted: set[str] = set()
         for declared in named:
             by_name |= declared.get(grantee, NO_PRIVILEGES).granted
+            accepted.update(declared.get(grantee, NO_PRIVILEGES).accepted)
         above = []
         ruled_out: set[str] = set()
+        hidden: set[str] = set()
         for declared, exclusive in parents:
             on_parent = declared.get(grantee, NO_PRIVILEGES)
             above.append(on_parent)
             ruled_out |= find_ruled_out(on_parent, exclusive)
-        combined[grantee] = _combine(own.get(grantee, NO_PRIVILEGES), above, ruled_out - by_name)
+            hidden |= on_parent.hidden
+        on_child = own.get(grantee, NO_PRIVILEGES)
+        hidden -= by_name & accepted
+        combined[grantee] = wanted = _combine(on_child, above, (ruled_out - by_name) | hidden)
+        wanted.hidden = on_child.hidden | hidden
+        wanted.unaccepted = (hidden & by_name) - on_child.absent
     return combined
 
 
@@ -74,6 +83,8 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
         ruled_out=own.ruled_out | ruled_out,
+        ends=dict(own.ends),
+        accepted=dict(own.accepted),
     )
     for parent in parents:
         wanted.absent |= (parent.absent - parent.expired) & ruled_out
@@ -83,6 +94,8 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         wanted.tolerated |= parent.granted | parent.tolerated
         wanted.tolerated_option |= parent.option | parent.tolerated_option
         wanted.without_option |= parent.without_option - wanted.option
+        extend_times(wanted.ends, parent.ends)
+        extend_times(wanted.accepted, parent.accepted)
 
     wanted.expired -= wanted.absent
     wanted.absent |= wanted.expired

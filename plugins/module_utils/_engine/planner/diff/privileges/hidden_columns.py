@@ -6,7 +6,8 @@
 
 """Replace a privilege on a whole table with the same privilege on the columns that no entry hides.
 
-A privilege on a table covers all of its columns, so a REVOKE on one column alone would have no effect.
+A privilege on a table covers all of its columns, so a REVOKE on one column alone would have no effect. A generated
+column repeats the columns that it is computed from, so it is hidden with them.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from ....common.privileges import KINDS
 from ....model.objects import Object, ObjectGroup, ObjectList
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
-from .bound_entries import NO_PRIVILEGES, BoundEntries, BoundEntry, Indexes, Location, Lookups, ObjectKey
+from .bound_entries import NEVER, NO_PRIVILEGES, BoundEntries, BoundEntry, Indexes, Location, Lookups, ObjectKey
 from .declarations import Declaration, Declarations
 
 _EntryIndex = dict[Location, dict[ObjectKey, Indexes]]
@@ -34,7 +35,7 @@ def hide_columns(entries: BoundEntries, policy: Policy, snapshot: Snapshot, look
     """Return the entries with those that narrow each grant on a table from which ``state: absent`` hides a column."""
     if not lookups.all_columns:
         return entries
-    narrowing = _Narrowing(entries, policy, snapshot, lookups.all_columns)
+    narrowing = _Narrowing(entries, policy, snapshot, lookups)
     for group in snapshot.groups:
         if group.column is None and group.schema is not None and KINDS[group.kind].column_privileges:
             narrowing.add_group(group, snapshot.schemas[group.schema].name)
@@ -44,12 +45,11 @@ def hide_columns(entries: BoundEntries, policy: Policy, snapshot: Snapshot, look
 class _Narrowing:
     """Adds entries to a copy of ``BoundEntries``, one group of relations at a time."""
 
-    def __init__(
-        self, entries: BoundEntries, policy: Policy, snapshot: Snapshot, all_columns: Mapping[int, Sequence[str]]
-    ) -> None:
+    def __init__(self, entries: BoundEntries, policy: Policy, snapshot: Snapshot, lookups: Lookups) -> None:
         self._original = entries
         self._declarations = Declarations(entries, snapshot.inheritance)
-        self._all_columns = all_columns
+        self._all_columns = lookups.all_columns
+        self._generated = lookups.generated
         self._closed = list_closed_columns(policy)
         self._hiding_sources = policy.hiding_sources
         # Equal entries share a position, so that equivalent tables still share a declaration and a statement.
@@ -66,7 +66,10 @@ class _Narrowing:
             for item, declared in self._list_declarations(replace(group, column=column), schema, tables):
                 # No entry may name the schema of a partition.
                 self._columns[group.kind, schema].add(column)
-                hidden[item].update(self._list_hidden(declared, extension=group.extension))
+                sources = dict(self._list_hidden(declared, extension=group.extension))
+                hidden[item].update(sources)
+                for generated in self._generated.get(item.oid, {}).get(column, ()):
+                    self._hide_generated(replace(group, column=generated), schema, item, sources)
 
         for item, declared in self._list_declarations(group, schema, list(hidden)):
             for (grantee, privilege), source in hidden[item].items():
@@ -94,6 +97,17 @@ class _Narrowing:
                     if source in self._hiding_sources:
                         yield (grantee, privilege), source
 
+    def _hide_generated(
+        self, group: ObjectGroup, schema: str, item: Object, sources: Mapping[tuple[int, str], str]
+    ) -> None:
+        """Hide a generated column from the grantees in ``sources``, unless an entry for it has ``allow_bypass``."""
+        ((_item, declared),) = self._list_declarations(group, schema, [item])
+        for (grantee, privilege), source in sources.items():
+            if privilege == "SELECT" and privilege not in declared.grantees.get(grantee, NO_PRIVILEGES).accepted:
+                revoke = BoundEntry((grantee,), frozenset({privilege}), source, present=False)
+                self._register(self._named, (group.kind, schema, group.column), item, [revoke])
+                self._columns[group.kind, schema].add(str(group.column))
+
     def _narrow(self, group: ObjectGroup, schema: str, item: Object, declared: Declaration, revoke: BoundEntry) -> None:
         """Add ``revoke`` for a table and a grant for each column, if the manifest gives its grantee the whole table."""
         (grantee,), (privilege,) = revoke.grantees, revoke.privileges
@@ -107,8 +121,9 @@ class _Narrowing:
             option = privilege in wanted.option
         # A partition that merely may have its parent's privilege gets the columns only in exchange for it.
         tolerated = privilege not in wanted.granted and privilege not in group.acl.of(grantee)
+        ends = wanted.ends.get(privilege, NEVER)
         grants = [
-            BoundEntry(revoke.grantees, revoke.privileges, source, option=option, tolerated=tolerated)
+            BoundEntry(revoke.grantees, revoke.privileges, source, option=option, tolerated=tolerated, ends=ends)
             for source in wanted.list_sources([privilege])
         ]
         index = self._named if is_named else self._matched

@@ -1,0 +1,167 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Report the ways around restrictions, with the entries that would accept them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from ...access.policies import ROW_PRIVILEGES
+from ...access.restrictions import Limit
+from ...common.findings import Finding, join_names
+from ...common.grouping import group_by
+from ...model.inheritance import Inheritance, TableName
+from .accepting_entries import MAX_ENTRY_NAMES, Acceptance, format_entry
+from .bypasses import Bypass, Way, get_table_name
+from .openings import Status, name_roles
+
+_PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
+
+_GUARD_ADVICE = "To keep them closed, leave them out of the entry that grants them, as with except"
+_DRIFT_ADVICE = "Revoke {} with state: absent or, for a role without an override in a managed schema, with except"
+_PARTITION_ADVICE = "Alternatively, enable row security on each partition or child"
+_PATTERN_ADVICE = "To accept future ones too, set allow_bypass: true on the entry with the pattern"
+
+
+class _Subject(NamedTuple):
+    """What the relations of one finding have in common."""
+
+    status: Status
+    limit: Limit
+    hidden: str
+    is_truncate: bool
+    is_child: bool
+    schema: str
+    ends: datetime
+
+
+class _Target:
+    """One holder's bypasses that an entry for one name would accept."""
+
+    def __init__(self) -> None:
+        self.columns: dict[str, set[str | None]] = defaultdict(set)
+        self.roles: set[str] = set()
+        self.objects: set[str] = set()
+        self.tables: set[TableName] = set()
+
+    def list_acceptances(self, subject: _Subject) -> Iterator[Acceptance]:
+        """Yield the entries that it takes, one for each set of columns."""
+        columns = {name: () if None in each else tuple(sorted(map(str, each))) for name, each in self.columns.items()}
+        for names, privileges in group_by(filter(columns.__contains__, _PRIVILEGES), columns.__getitem__).items():
+            yield Acceptance(subject.schema, tuple(privileges), names, subject.ends)
+
+
+def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Iterator[Finding]:
+    """Yield a finding for each entry that would accept some bypasses. It is an error if the plan opens them."""
+    targets: dict[tuple[_Subject, str, str], _Target] = defaultdict(_Target)
+    for bypass in bypasses:
+        for way in bypass.ways if bypass.status is not Status.ACCEPTED else ():
+            relation, table = map(get_table_name, way)
+            is_child = any(parent.table == table for parent in inheritance.find_ancestors(relation))
+            named, column = _choose_target(bypass, relation, table if is_child else None, inheritance)
+            is_truncate = bypass.privilege == "TRUNCATE"
+            subject = _Subject(
+                bypass.status, bypass.limit, bypass.hidden, is_truncate, is_child, named.schema, bypass.ends
+            )
+            target = targets[subject, bypass.holder, named.name]
+            target.columns[bypass.privilege].add(column)
+            target.roles.update(bypass.roles)
+            target.objects.add(way.relation.label)
+            target.tables.add(table)
+
+    by_holder: dict[tuple[_Subject, Acceptance, str], dict[str, _Target]] = defaultdict(dict)
+    for (subject, holder, name), target in targets.items():
+        for acceptance in target.list_acceptances(subject):
+            by_holder[subject, acceptance, holder][name] = target
+    for (subject, acceptance, names), keys in group_by(
+        by_holder, lambda key: (*key[:2], frozenset(by_holder[key]))
+    ).items():
+        same = [target for key in keys for target in by_holder[key].values()]
+        holders = sorted(holder for _subject, _acceptance, holder in keys)
+        yield _describe(subject, same, _advise(subject, same, acceptance, holders, sorted(names)))
+
+
+def _choose_target(
+    bypass: Bypass, relation: TableName, parent: TableName | None, inheritance: Inheritance
+) -> tuple[TableName, str | None]:
+    """Return the relation and the column for an entry. If possible, it is the parent, to cover the next partition."""
+    for table in (parent, relation) if parent in bypass.parents else (relation,):
+        # On a whole child, the key would reopen the columns that are hidden on its parent.
+        if table and (bypass.column is None or (bypass.is_narrowed and not inheritance.find_parents(table))):
+            return table, None
+    return relation, bypass.column
+
+
+def note_accepted_bypasses(bypasses: Iterable[Bypass]) -> Iterator[Finding]:
+    """Yield a note for the accepted relations that still show the data that the plan closes."""
+    remaining = [each for each in bypasses if each.is_newly_closed]
+    for (holder, limit, hidden), same in group_by(
+        remaining, lambda each: (each.holder, each.limit, each.hidden)
+    ).items():
+        ways = [way for each in same for way in each.ways]
+        objects = sorted({way.relation.label for way in ways})
+        restriction = _name_restriction(limit, hidden, (way.table.label for way in ways))
+        message = f"allow_bypass lets {name_roles([holder])} bypass {restriction} through {join_names(objects)}"
+        yield Finding.info("bypass_accepted", message, roles=[holder], objects=objects)
+
+
+def index_accepted_bypasses(bypasses: Iterable[Bypass]) -> dict[tuple[str, TableName, str], str]:
+    """Return the restrictions that an entry lets roles bypass, by the holder, the relation and the privilege."""
+    tables: dict[tuple[str, TableName, str], dict[tuple[Limit, str], list[Way]]] = defaultdict(
+        lambda: defaultdict(list)
+    )
+    for each in bypasses:
+        for way in each.ways if each.status is Status.ACCEPTED else ():
+            tables[each.holder, get_table_name(way.relation), each.privilege][each.limit, each.hidden].append(way)
+    return {
+        key: "; ".join(
+            sorted(_name_restriction(*kind, (way.table.label for way in ways)) for kind, ways in each.items())
+        )
+        for key, each in tables.items()
+    }
+
+
+def _name_restriction(limit: Limit, hidden: str, tables: Iterable[str]) -> str:
+    return f"{limit.value.format(column=hidden)} {join_names(sorted(set(tables)))}"
+
+
+def _describe(subject: _Subject, targets: Sequence[_Target], hint: str) -> Finding:
+    roles = sorted({name for each in targets for name in each.roles})
+    objects = sorted({label for each in targets for label in each.objects})
+    is_new = subject.status is Status.NEW
+    can = f"{name_roles(roles)} {'would be able to' if is_new else 'can'}"
+    if subject.is_truncate:
+        message = f"{can} TRUNCATE {join_names(objects)}, which ignores row security"
+        if is_new:
+            return Finding.warning("truncate_unrestricted", message, roles=roles, objects=objects, hint=hint)
+        return Finding.info("truncate_unrestricted", message, roles=roles, objects=objects)
+    restriction = _name_restriction(
+        subject.limit, subject.hidden, (str(name) for each in targets for name in each.tables)
+    )
+    message = f"{can} bypass {restriction} through {join_names(objects)}"
+    if is_new:
+        return Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))
+    return Finding.warning("restriction_bypassed", message, roles=roles, objects=objects, hint=hint)
+
+
+def _advise(
+    subject: _Subject, targets: Sequence[_Target], acceptance: Acceptance, holders: Sequence[str], names: Sequence[str]
+) -> str:
+    """Return a hint. It ends with the entry, so that this can be copied without any punctuation."""
+    is_guard = subject.status is Status.NEW and not subject.is_truncate
+    sentences = [_GUARD_ADVICE if is_guard else _DRIFT_ADVICE.format(", ".join(acceptance.privileges))]
+    if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
+        sentences.append(_PARTITION_ADVICE)
+    entry = format_entry(acceptance, holders, names)
+    # In the schema of a restricted table, consent to a pattern would also cover every later mistake.
+    is_elsewhere = all(table.schema != subject.schema for each in targets for table in each.tables)
+    if entry is None or len(names) > MAX_ENTRY_NAMES or (is_elsewhere and subject.limit is not Limit.CATALOG):
+        sentences.append(_PATTERN_ADVICE)
+    return ". ".join([*sentences, f"To accept them, add to grants: {entry}" if entry else ""]).rstrip()

@@ -18,8 +18,8 @@ from ...access.restrictions import Limit
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...model.inheritance import Inheritance, TableName
-from .accepting_entries import MAX_ENTRY_NAMES, Acceptance, format_entry
 from .bypasses import Bypass, Way, get_table_name
+from .offered_entries import MAX_ENTRY_NAMES, Coverage, format_entry
 from .openings import Status, name_roles
 
 _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
@@ -51,11 +51,11 @@ class _Target:
         self.objects: set[str] = set()
         self.tables: set[TableName] = set()
 
-    def list_acceptances(self, subject: _Subject) -> Iterator[Acceptance]:
+    def list_coverages(self, subject: _Subject) -> Iterator[Coverage]:
         """Yield the entries that it takes, one for each set of columns."""
         columns = {name: () if None in each else tuple(sorted(map(str, each))) for name, each in self.columns.items()}
         for names, privileges in group_by(filter(columns.__contains__, _PRIVILEGES), columns.__getitem__).items():
-            yield Acceptance(subject.schema, tuple(privileges), names, subject.ends)
+            yield Coverage(subject.schema, tuple(privileges), names, subject.ends)
 
 
 def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Iterator[Finding]:
@@ -76,16 +76,16 @@ def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Ite
             target.objects.add(way.relation.label)
             target.tables.add(table)
 
-    by_holder: dict[tuple[_Subject, Acceptance, str], dict[str, _Target]] = defaultdict(dict)
+    by_holder: dict[tuple[_Subject, Coverage, str], dict[str, _Target]] = defaultdict(dict)
     for (subject, holder, name), target in targets.items():
-        for acceptance in target.list_acceptances(subject):
-            by_holder[subject, acceptance, holder][name] = target
-    for (subject, acceptance, names), keys in group_by(
+        for coverage in target.list_coverages(subject):
+            by_holder[subject, coverage, holder][name] = target
+    for (subject, coverage, names), keys in group_by(
         by_holder, lambda key: (*key[:2], frozenset(by_holder[key]))
     ).items():
         same = [target for key in keys for target in by_holder[key].values()]
-        holders = sorted(holder for _subject, _acceptance, holder in keys)
-        yield _describe(subject, same, _advise(subject, same, acceptance, holders, sorted(names)))
+        holders = sorted(holder for _subject, _coverage, holder in keys)
+        yield _describe(subject, same, _advise(subject, same, coverage, holders, sorted(names)))
 
 
 def _choose_target(
@@ -152,14 +152,14 @@ def _describe(subject: _Subject, targets: Sequence[_Target], hint: str) -> Findi
 
 
 def _advise(
-    subject: _Subject, targets: Sequence[_Target], acceptance: Acceptance, holders: Sequence[str], names: Sequence[str]
+    subject: _Subject, targets: Sequence[_Target], coverage: Coverage, holders: Sequence[str], names: Sequence[str]
 ) -> str:
     """Return a hint. It ends with the entry, so that this can be copied without any punctuation."""
     is_guard = subject.status is Status.NEW and not subject.is_truncate
-    sentences = [_GUARD_ADVICE if is_guard else _DRIFT_ADVICE.format(", ".join(acceptance.privileges))]
+    sentences = [_GUARD_ADVICE if is_guard else _DRIFT_ADVICE.format(", ".join(coverage.privileges))]
     if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
         sentences.append(_PARTITION_ADVICE)
-    entry = format_entry(acceptance, holders, names)
+    entry = format_entry(coverage, holders, names, allow_bypass=True)
     # In the schema of a restricted table, consent to a pattern would also cover every later mistake.
     is_elsewhere = all(table.schema != subject.schema for each in targets for table in each.tables)
     if entry is None or len(names) > MAX_ENTRY_NAMES or (is_elsewhere and subject.limit is not Limit.CATALOG):

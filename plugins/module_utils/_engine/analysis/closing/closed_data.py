@@ -21,7 +21,7 @@ from ...common.grouping import group_by
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import DesiredPrivileges
 from ...planner.diff.privileges.declarations import ComparedSubset
-from .accepting_entries import Acceptance, format_entry
+from .offered_entries import Coverage, format_entry
 from .openings import Acls, Sides, name_roles
 
 
@@ -93,7 +93,9 @@ def warn_about_repeated_columns(decision: Decision, sides: Sides) -> Iterator[Fi
             f'{name_roles([grantee_name])} will not have {privilege} on column "{key.column}" of '
             f"{join_names(objects)}, because {reason}"
         )
-        entry = format_entry(Acceptance(str(key.schema), (privilege,), (str(key.column),)), [grantee_name], names)
+        entry = format_entry(
+            Coverage(str(key.schema), (privilege,), (str(key.column),)), [grantee_name], names, allow_bypass=True
+        )
         hint = entry and f"To grant it nevertheless, add to grants: {entry}"
         yield Finding.warning("column_hidden", message, roles=[grantee_name], objects=objects, hint=hint)
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Write the entry with ``allow_bypass`` that a hint offers."""
+"""Write the entries that hints offer."""
 
 from __future__ import annotations
 
@@ -20,30 +20,31 @@ from ...planner.diff.privileges.bound_entries import NEVER
 MAX_ENTRY_NAMES = 60
 
 
-class Acceptance(NamedTuple):
-    """The keys of an entry other than its roles and names. It must give no more than those roles have already."""
+class Coverage(NamedTuple):
+    """What an entry covers, apart from its roles and the names of its objects."""
 
     schema: str
     privileges: tuple[str, ...]
     columns: tuple[str, ...] = ()
     ends: datetime = NEVER
+    type: str = "table"
 
 
-def format_entry(acceptance: Acceptance, roles: Sequence[str], names: Sequence[str]) -> str | None:
-    """Return an entry for the first roles and objects on one line, or None if a manifest cannot name any of them."""
+def format_entry(coverage: Coverage, roles: Sequence[str], names: Sequence[str], **keys: object) -> str | None:
+    """Return an entry for the first roles and objects and with further keys, or None if it can name no object."""
     names = list(filter(can_be_named, names))
-    if not (names and can_be_named(acceptance.schema)):
+    if not (names and can_be_named(coverage.schema)):
         return None
     entry: dict[str, Any] = {
         "role": _unwrap(roles[:MAX_ENTRY_NAMES]),
-        "privileges": _unwrap(acceptance.privileges),
-        "object": {"type": "table", "schema": acceptance.schema, "name": _unwrap(names[:MAX_ENTRY_NAMES])},
+        "privileges": _unwrap(coverage.privileges),
+        "object": {"type": coverage.type, "schema": coverage.schema, "name": _unwrap(names[:MAX_ENTRY_NAMES])},
     }
-    if acceptance.columns:
-        entry["columns"] = _unwrap(acceptance.columns)
-    if acceptance.ends != NEVER:
-        entry["until"] = acceptance.ends.isoformat()
-    return format_value({**entry, "if_exists": True, "allow_bypass": True})
+    if coverage.columns:
+        entry["columns"] = _unwrap(coverage.columns)
+    if coverage.ends != NEVER:
+        entry["until"] = coverage.ends.isoformat()
+    return format_value({**entry, "if_exists": True, **keys})
 
 
 def _unwrap(values: Sequence[str]) -> str | Sequence[str]:

@@ -20,7 +20,8 @@ WITH families AS (
     WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
     GROUP BY i.inhparent, c.relnamespace
 )
-SELECT p.oid::int8, pn.nspname, p.relname, p.relowner::int8, x.objid IS NOT NULL, cn.nspname, f.names
+SELECT p.oid::int8, pn.nspname, p.relname, p.relowner::int8, x.objid IS NOT NULL, p.relkind = 'p',
+       cn.nspname, f.names
 FROM families AS f
 JOIN pg_class AS p ON p.oid = f.inhparent
 JOIN pg_namespace AS pn ON pn.oid = p.relnamespace
@@ -33,7 +34,7 @@ def query_inheritance() -> Reader[Inheritance]:
     """Return the children of all tables in the connected database."""
     (rows,) = yield [(_FAMILIES, ())]
     families = []
-    for oid, schema, name, owner, extension, child_schema, names in rows:
-        parent = Parent(oid, TableName(schema, name), owner, extension)
+    for oid, schema, name, owner, extension, is_partitioned, child_schema, names in rows:
+        parent = Parent(oid, TableName(schema, name), owner, extension, is_partitioned)
         families.append(Family(parent, child_schema, names))
     return Inheritance(families)

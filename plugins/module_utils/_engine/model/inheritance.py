@@ -38,12 +38,14 @@ class Parent(NamedTuple):
         table: Its schema and name.
         owner: The OID of its owner.
         extension: Whether it belongs to an extension.
+        is_partitioned: Whether its children are partitions.
     """
 
     oid: int
     table: TableName
     owner: int
     extension: bool = False
+    is_partitioned: bool = False
 
 
 @dataclass(frozen=True)

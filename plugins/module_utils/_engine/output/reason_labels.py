@@ -20,6 +20,7 @@ REASON_LABELS = {
     "global_default": "undeclared global default privileges that also apply to managed schemas",
     "ignored_owner": "transfers of objects whose owner matches ignore_roles",
     "mode": "differences that this reconciliation_mode does not correct",
+    "new_partition": "grants on new partitions of tables that the role has through the same pattern",
     "other_owner": "transfers of objects to the owner of their schema, which require enforce_owner",
     "predefined": "differences that involve a predefined role or the bootstrap superuser",
     "privileged_owner": "transfers of objects to an owner that is a superuser or has a similar capability",

@@ -42,6 +42,16 @@ def is_green(db: Database, manifest: dict[str, Any], admin: dict[str, Any], *, d
     return not describe_failed_check(db.reconcile(manifest, check=True, **admin), drift=drift)
 
 
+def find_guards(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[dict[str, Any]]:
+    """Check that an apply stops at a guard and changes nothing, as check mode predicts, and return the guards."""
+    before = db.snapshot()
+    assert db.reconcile(manifest, check=True, **admin).stopped_by_guard
+    result = db.reconcile(manifest, **admin)
+    assert result.error_code == "unsafe_plan", result
+    assert db.snapshot() == before
+    return result.find_findings("unsafe_plan")
+
+
 def list_offered(findings: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return the entries that the hints of some findings offer."""
     hints = [finding["hint"] or "" for finding in findings]

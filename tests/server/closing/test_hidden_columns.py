@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.closing import as_owner, can, find_open, is_green
+from tests.support.closing import as_owner, can, find_guards, find_open, is_green
 from tests.support.harness import Database
 from tests.support.state_store import (
     EXPIRED_ONLY,
@@ -138,5 +138,5 @@ def test_if_exists_does_not_let_a_rename_open_the_access(
     manifest = {"grants": [everything, select_entry("ann", "t", state="absent", if_exists=True, **columns)]}
     db.converge(manifest, **admin)
     as_owner(db, f"ALTER TABLE s.t RENAME {rename}")
-    db.fails(manifest, "object_missing", "would gain the absent privilege", approve=True, **admin)
+    assert "may have been closed" in find_guards(db, manifest, admin)[0]["message"]
     db.changes_nothing({"grants": [everything, edit]}, **admin)

@@ -4,16 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the tables whose former name now belongs to a view.
+"""Read the traces of renames, and find the tables whose former name now belongs to a view.
 
 PostgreSQL does not record a rename, but leaves the default names of the table's primary key and sequences as they were.
 """
 
 from __future__ import annotations
 
-from ..db.queries import Reader
+import json
+from collections.abc import Collection
 
-_RENAMED_TABLES = """
+from ..db.queries import UNSIGNED_AGE, Reader
+from ..model.relation_history import RelationHistory
+
+_FORMER_NAMES = """
 WITH owned AS (
     SELECT a.attrelid AS relation, s.oid AS sequence, left(s.relname, -length('_' || a.attname || '_seq')) AS name
     FROM pg_depend AS d
@@ -24,7 +28,9 @@ WITH owned AS (
     SELECT conrelid, substring(conname FROM '^(.*)_pkey$') FROM pg_constraint WHERE contype = 'p'
     UNION
     SELECT relation, name FROM owned
-), renamed AS (
+)"""
+
+_RENAMED_TABLES = f"""{_FORMER_NAMES}, renamed AS (
     SELECT t.oid AS relation, v.oid AS view
     FROM former JOIN pg_class AS t ON t.oid = former.relation
     JOIN pg_class AS v ON v.relnamespace = t.relnamespace AND v.relname = former.name::name AND v.relkind = 'v'
@@ -33,6 +39,39 @@ SELECT relation::int8, relation::int8, view::int8 FROM renamed
 UNION ALL
 SELECT sequence::int8, relation::int8, view::int8 FROM renamed JOIN owned USING (relation)
 """
+
+_SINCE_CREATION = UNSIGNED_AGE.format(xid="d.xmin")
+
+# A rename updates the relation's row type, but not the dependency that was inserted along with that type.
+_HISTORIES = f"""{_FORMER_NAMES}, names AS (
+    SELECT relation, array_agg(name::text) AS names FROM former WHERE name IS NOT NULL GROUP BY relation
+)
+SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p', c.relhassubclass, NOT t.xmin = d.xmin,
+       CASE WHEN {_SINCE_CREATION} <= (SELECT age(relfrozenxid) FROM pg_class WHERE oid = 'pg_depend'::regclass)
+            THEN {_SINCE_CREATION} END,
+       {UNSIGNED_AGE.format(xid="c.xmin")}, (
+    SELECT json_agg(json_build_array(attname, attnum, atttypid::int8))::text
+    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped
+)
+FROM pg_class AS c JOIN pg_type AS t ON t.oid = c.reltype
+JOIN pg_depend AS d ON d.classid = 'pg_type'::regclass AND d.objid = t.oid AND d.deptype = 'i'
+LEFT JOIN names AS n ON n.relation = c.oid
+WHERE c.oid = ANY(%s::oid[])
+"""
+
+
+def query_histories(relations: Collection[int]) -> Reader[dict[int, RelationHistory]]:
+    """Read the history of each of these tables and views, by its OID."""
+    if not relations:
+        return {}
+    (rows,) = yield [(_HISTORIES, (sorted(relations),))]
+    histories = {}
+    for oid, names, *facts, text in rows:
+        columns = json.loads(text or "[]")
+        numbers = {name: number for name, number, _type in columns}
+        shape = frozenset((name, type_) for name, _number, type_ in columns)
+        histories[oid] = RelationHistory(numbers, shape, frozenset(names), *facts)
+    return histories
 
 
 def query_renamed_tables() -> Reader[dict[int, tuple[int, int]]]:

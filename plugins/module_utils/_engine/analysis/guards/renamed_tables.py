@@ -52,7 +52,13 @@ def find_rename_guards(
             table, view = map(after.lookup.find_relation, oids)
             if table is None or view is None:
                 continue
-            if any(grantee & after.lookup.find_permitted(IMMEDIATE, view, each) for each in privileges):
+            # The revoke on some columns can make way for a grant on the whole table.
+            lost = [
+                each
+                for each in privileges
+                if not (revoke.target.columns and grantee & table.group.holders.get(each, 0))
+            ]
+            if any(grantee & after.lookup.find_permitted(IMMEDIATE, view, each) for each in lost):
                 losers[table.label, view.label].add(revoke.grantee.name)
 
     guards = []

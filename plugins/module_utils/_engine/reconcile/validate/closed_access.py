@@ -16,12 +16,15 @@ from ...access.grants import TABLE_KINDS
 from ...access.view_access import accepts_command
 from ...analysis.closing.bypass_findings import index_accepted_bypasses, note_accepted_bypasses, report_bypasses
 from ...analysis.closing.bypasses import Bypass, BypassFinder
+from ...analysis.closing.closed_before import find_reopenings, list_needed_histories
 from ...analysis.closing.closed_data import find_closed_data, list_declared_restrictions, warn_about_repeated_columns
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.openings import Sides, Status
+from ...analysis.closing.standing import list_standings
 from ...analysis.closing.usage import report_unusable_privileges
 from ...catalog.code_use import query_updatable
 from ...catalog.objects import query_objects
+from ...catalog.renamed_tables import query_histories
 from ...catalog.row_sources import query_column_use
 from ...common.driver import Connection
 from ...common.findings import ERROR, INFO, PREREQUISITES, WARNING, sort_findings
@@ -56,6 +59,10 @@ def assess_closed_access(connection: Connection, proposal: Proposal, assessment:
         assessment.notes += findings[Status.ACCEPTED]
         for finding in report_unusable_privileges(decision, sides):
             (assessment.notes if finding.severity == INFO else assessment.warnings).append(finding)
+
+    standings = list_standings(decision, sides)
+    histories = read(connection, query_histories(list_needed_histories(standings)))
+    assessment.guards += sort_findings(find_reopenings(standings, histories, decision.prepared))
 
     bypasses = _omit_impossible_writes(connection, _find_bypasses(connection, proposal, sides), options)
     by_severity = {ERROR: assessment.guards, WARNING: assessment.warnings, INFO: assessment.notes}

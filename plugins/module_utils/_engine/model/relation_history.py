@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The traces that a relation's past leaves in the catalogs. PostgreSQL records neither renames nor detachments."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+
+class RelationHistory(NamedTuple):
+    """What the catalogs show about the origin of a table or a view.
+
+    Attributes:
+        columns: The number of each column, by its name. A newer column has a higher one.
+        shape: The names of the columns, with the OIDs of their types.
+        original_names: The names from which those of its primary key and its sequences would be derived.
+        is_partitioned: Whether it is a partitioned table.
+        has_children: Whether it has, or recently had, partitions or inheritance children.
+        was_altered: Whether it was renamed, moved or given another owner after the transaction that created it.
+        since_creation: The number of transactions since that one, or None if it is too old to tell.
+        since_change: The number of transactions since its last change, such as a GRANT.
+    """
+
+    columns: Mapping[str, int]
+    shape: frozenset[tuple[str, int]]
+    original_names: frozenset[str]
+    is_partitioned: bool
+    has_children: bool
+    was_altered: bool
+    since_creation: int | None
+    since_change: int

@@ -1,0 +1,222 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+
+"""Run migrations beside closed tables and hidden columns, and try the closed data with a real login."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import pytest
+
+from tests.support.closing import as_owner, can, find_guards, is_green, list_offered
+from tests.support.harness import Database
+from tests.support.state_store import AdminLogin, create_shop, select_entry
+
+EVERYTHING = select_entry("ann", "*", future=False)
+WAGES = "CREATE TABLE s.wages (year int, pay int)"
+PARTITIONED = f"{WAGES} PARTITION BY LIST (year)"
+PARTITION = "CREATE TABLE s.y1 PARTITION OF s.wages FOR VALUES IN (1)"
+DETACH = "ALTER TABLE s.wages DETACH PARTITION s.y1"
+RENAME = "ALTER TABLE s.wages RENAME TO staff"
+
+
+def all_except(*names: str, **more: Any) -> list[dict[str, Any]]:
+    return [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": list(names)}, **more}]
+
+
+def hide(table: str = "wages", columns: Any = "pay", **more: Any) -> list[dict[str, Any]]:
+    return [EVERYTHING, select_entry("ann", table, columns=columns, state="absent", **more)]
+
+
+ABSENT = [EVERYTHING, select_entry("ann", "wages", state="absent", if_exists=True)]
+
+
+class Case(NamedTuple):
+    """Tables, entries and migrations. An empty migration stands for an apply, and the query returns the data in question."""
+
+    tables: str
+    grants: list[dict[str, Any]]
+    migrations: list[str]
+    query: str
+
+
+OPENINGS = {
+    "detached from an excepted table": Case(f"{PARTITIONED}; {PARTITION}", all_except("wages"), [DETACH], "* FROM s.y1"),
+    "newest partition detached": Case(PARTITIONED, all_except("wages"), [PARTITION, DETACH], "* FROM s.y1"),
+    "detached with a hidden column": Case(f"{PARTITIONED}; {PARTITION}", hide(), [DETACH], "pay FROM s.y1"),
+    "new partition detached with a hidden column": Case(PARTITIONED, hide(), [PARTITION, "", DETACH], "pay FROM s.y1"),
+    "child with a further column released": Case(
+        WAGES, ABSENT, ["CREATE TABLE s.y1 (more int) INHERITS (s.wages)", "ALTER TABLE s.y1 NO INHERIT s.wages"], "* FROM s.y1"
+    ),
+    "copied": Case(WAGES, ABSENT, ["CREATE TABLE s.copy AS TABLE s.wages"], "* FROM s.copy"),
+    "renamed, older than an open table": Case(
+        f"{WAGES}; CREATE TABLE s.wage_bands (); CREATE TABLE s.newer ()", all_except("wage*"), [RENAME], "* FROM s.staff"
+    ),
+    "renamed, with its key": Case(
+        "CREATE TABLE s.wage_bands (); CREATE TABLE s.wages (id int PRIMARY KEY)", all_except("wage*"), [RENAME], "* FROM s.staff"
+    ),
+    "renamed, with its sequence": Case(
+        "CREATE TABLE s.wage_bands (); CREATE TABLE s.wages (id serial)", all_except("wage*"), [RENAME], "* FROM s.staff"
+    ),
+    "newest table renamed out of a pattern": Case(WAGES, all_except("wage*"), [RENAME], "* FROM s.staff"),
+    "newest table renamed": Case(WAGES, ABSENT, [RENAME], "* FROM s.staff"),
+    "renamed for a successor": Case(WAGES, all_except("wages"), [f"{RENAME}; CREATE TABLE s.wages (id int)"], "* FROM s.staff"),
+    "renamed behind a view": Case(WAGES, hide(), [f"{RENAME}; CREATE VIEW s.wages AS TABLE s.staff"], "pay FROM s.staff"),
+    "created beside a misspelled name": Case("SELECT 1", all_except("t", "wagse"), [WAGES], "* FROM s.wages"),
+    "column retyped": Case(
+        WAGES, hide(), ["ALTER TABLE s.wages RENAME pay TO old; ALTER TABLE s.wages ADD pay text"], "old FROM s.wages"
+    ),
+    "column of a named table retyped": Case(
+        WAGES,
+        [select_entry("ann", "wages"), hide()[1]],
+        ["ALTER TABLE s.wages RENAME pay TO old; ALTER TABLE s.wages ADD pay text"],
+        "old FROM s.wages",
+    ),
+    "column renamed under a pattern": Case(
+        f"{WAGES}; CREATE TABLE s.other (pay int)", hide("*"), ["ALTER TABLE s.wages RENAME pay TO sum"], "sum FROM s.wages"
+    ),
+    "older one of two columns renamed": Case(
+        "CREATE TABLE s.wages (pay int, note text, year int); CREATE TABLE s.other (pay int)",
+        hide("*", ["pay", "note"]),
+        ["ALTER TABLE s.wages RENAME pay TO sum"],
+        "sum FROM s.wages",
+    ),
+    "last one of two columns renamed": Case(
+        "CREATE TABLE s.wages (year int, note text, pay int)",
+        hide("wages", ["pay", "note"], if_exists=True),
+        ["ALTER TABLE s.wages RENAME pay TO sum"],
+        "sum FROM s.wages",
+    ),
+}  # fmt: skip
+
+SWAP = (
+    "CREATE TABLE s.swap_new (LIKE s.t INCLUDING ALL)",
+    "ALTER TABLE s.t RENAME TO swap_t; ALTER TABLE s.swap_new RENAME TO t",
+)
+
+HARMLESS = {
+    "new table": Case(WAGES, all_except("wages"), ["CREATE TABLE s.new (year int)"], "* FROM s.new"),
+    "new table with the only column of a closed one": Case(WAGES, all_except("u"), ["CREATE TABLE s.new (id int)"], "* FROM s.new"),
+    "new table after a drop": Case(WAGES, ABSENT, ["DROP TABLE s.wages", "CREATE TABLE s.new (id int)"], "* FROM s.new"),
+    # The harness makes the server reuse the lowest free OID.
+    "new table with a low OID": Case(WAGES, ABSENT, ["CREATE TABLE s.newer ()", "", "DROP TABLE s.t", "CREATE TABLE s.new ()"], "* FROM s.new"),
+    "new view of an excepted table": Case(WAGES, all_except("wages"), ["CREATE VIEW s.new AS TABLE s.wages"], "* FROM s.new"),
+    "new column": Case(WAGES, hide(), ["ALTER TABLE s.wages ADD more int"], "more FROM s.wages"),
+    "hidden column dropped": Case(WAGES, hide(if_exists=True), ["ALTER TABLE s.wages DROP pay"], "* FROM s.wages"),
+    "open table renamed": Case(WAGES, hide(), ["ALTER TABLE s.t RENAME TO renamed"], "* FROM s.renamed"),
+    "open table rebuilt": Case(
+        WAGES, ABSENT, ["CREATE TABLE s.new (LIKE s.t)", "DROP TABLE s.t; ALTER TABLE s.new RENAME TO t"], "* FROM s.t"
+    ),
+    "open table swapped": Case(WAGES, all_except("wages", "swap_*"), [SWAP[0], "", SWAP[1]], "* FROM s.t"),
+    "table with a hidden column rebuilt": Case(WAGES, hide(), ["DROP TABLE s.wages", WAGES], "year FROM s.wages"),
+    "partition of an open table detached": Case(
+        PARTITIONED, all_except("u"), [PARTITION, "CREATE TABLE s.newer ()", "", DETACH], "* FROM s.y1"
+    ),
+    "privileges lost in a restore": Case(WAGES, hide(), ["REVOKE ALL ON ALL TABLES IN SCHEMA s FROM ann"], "* FROM s.t"),
+}  # fmt: skip
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    return create_shop(db, admin_login)
+
+
+def migrate(db: Database, admin: dict[str, Any], case: Case, *, is_listed: bool) -> dict[str, Any]:
+    """Apply the manifest, run each migration in a transaction of its own, and return the manifest."""
+    as_owner(db, case.tables)
+    manifest: dict[str, Any] = {"grants": case.grants}
+    if is_listed:
+        manifest.update(
+            schemas=[{"name": "s"}], roles=[{"name": "ann", "login": True}], ignore_roles=["ben", "editors"]
+        )
+    if "wagse" in str(case.grants):
+        db.sql("GRANT SELECT ON s.u TO ann")  # A first apply refuses a missing name.
+    for statements in ("", *case.migrations):
+        if statements:
+            as_owner(db, statements)
+        else:
+            assert not db.reconcile(manifest, **admin).failed
+    return manifest
+
+
+@pytest.mark.parametrize("is_listed", [False, True], ids=["unlisted", "listed"])
+@pytest.mark.parametrize("name", OPENINGS)
+def test_closed_data_stays_closed(db: Database, admin: dict[str, Any], name: str, is_listed: bool) -> None:
+    manifest = migrate(db, admin, OPENINGS[name], is_listed=is_listed)
+    query = f"SELECT {OPENINGS[name].query}"
+    guards = find_guards(db, manifest, admin)
+    assert all("may have been closed until a migration" in guard["message"] for guard in guards)
+    assert not can(db, "ann", query)
+    manifest["grants"] = manifest["grants"] + list_offered(guards)
+    db.converge(manifest, **admin)
+    assert not can(db, "ann", query)
+    assert is_green(db, manifest, admin)
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_ordinary_migration_needs_no_approval(db: Database, admin: dict[str, Any], name: str) -> None:
+    manifest = migrate(db, admin, HARMLESS[name], is_listed=True)
+    db.converge(manifest, **admin)
+    assert can(db, "ann", f"SELECT {HARMLESS[name].query}")
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("kind", ["TABLE", "VIEW"])
+def test_rename_is_told_from_a_creation(db: Database, admin: dict[str, Any], kind: str) -> None:
+    case = Case(f"CREATE {kind} s.wages AS SELECT 1", ABSENT, [RENAME, f"CREATE {kind} s.new AS SELECT 2"], "")
+    (guard,) = db.reconcile(migrate(db, admin, case, is_listed=False), **admin).find_findings("unsafe_plan")
+    assert guard["objects"] == ["s.staff"]
+
+
+def test_deleting_a_closing_entry_needs_one_approval(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"grants": all_except("t", "x*")}, **admin)
+    manifest = {"grants": all_except("x*")}
+    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.t"]]
+    db.converge(manifest, approve=True, **admin)
+    as_owner(db, WAGES)
+    db.converge(manifest, **admin)
+
+
+def test_further_pattern_is_a_first_apply(db: Database, admin: dict[str, Any]) -> None:
+    grants = [select_entry("ann", "u*"), select_entry("ann", "x", state="absent", if_exists=True)]
+    db.converge({"grants": grants}, **admin)
+    db.converge({"grants": [*grants, select_entry("ann", "t*")]}, **admin)
+
+
+def test_table_of_a_new_creator_is_new(db: Database) -> None:
+    create_shop(db, lambda *_roles: {})
+    manifest = {"grants": all_except("u", future=True)}
+    db.converge(manifest)
+    db.sql("GRANT CREATE ON SCHEMA s TO ben; SET ROLE ben; CREATE TABLE s.first (); RESET ROLE")
+    as_owner(db, "CREATE TABLE s.second ()")
+    db.converge(manifest)
+
+
+def test_closed_table_of_one_tenant_does_not_stop_the_others(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE ann; CREATE SCHEMA a CREATE TABLE t () CREATE TABLE wages (); CREATE SCHEMA b CREATE TABLE t ()"
+    )
+    grants = [{**entry, "object": {**entry["object"], "schema": "*"}} for entry in ABSENT]
+    manifest = {"schemas": [{"name": ["a", "b"]}], "grants": grants}
+    db.converge(manifest)
+    db.sql("CREATE TABLE a.tags (); CREATE TABLE b.tags ()")
+    assert db.converge(manifest).changed
+
+
+@pytest.mark.parametrize(
+    "migration",
+    ["ALTER FUNCTION s.f() RENAME TO g", "DROP FUNCTION s.f(); CREATE FUNCTION s.f(int) RETURNS int RETURN 1"],
+)
+def test_closed_function_stays_closed(db: Database, admin: dict[str, Any], migration: str) -> None:
+    as_owner(db, "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+    as_owner(db, "CREATE FUNCTION s.open() RETURNS int RETURN 1; CREATE FUNCTION s.f() RETURNS int RETURN 1")
+    entry = {"role": "ann", "privileges": "EXECUTE", "object": {"type": "function", "schema": "s", "name": "*"}}
+    closing = {**entry, "object": {**entry["object"], "name": "f()"}, "state": "absent", "if_exists": True}
+    grants = [{**entry, "future": False}, closing]
+    db.converge({"grants": grants}, **admin)
+    as_owner(db, migration)
+    guards = find_guards(db, {"grants": grants}, admin)
+    db.changes_nothing({"grants": grants + list_offered(guards)}, **admin)

@@ -14,11 +14,12 @@ breaking_changes:
   - >-
     Naming a view or a partition in an entry no longer accepts it as a way around row security or a hidden column. A manifest that
     relies on a name, as exports of 2.0.0 do, fails the drift check with ``role "bi" can bypass row security on sales.orders through
-    sales.totals``. Applies, expiries and rotations continue. Add ``allow_bypass: true`` to that entry, or paste the entry in the hint. For a
-    pgroles file, put the entry in a native manifest beside it.
+    sales.totals``. Applies, expiries and rotations continue, unless a migration recreates the object, whose grant then stops at a guard. Add ``allow_bypass: true`` to that entry, or paste the entry in the hint. For a
+    pgroles file, put the entry in an inline manifest after it.
   - >-
     A column that ``state: absent`` hides is now also revoked on a partition or child that an entry names, and so is a generated column that is
-    computed from it. The plan warns with ``column_hidden``. To keep the access, paste the entry in the hint before you apply.
+    computed from it. The plan warns with ``column_hidden``, and like any revocation stops at a guard if a login that loses the
+    column is connected or undeclared. To keep the access, paste the entry in the hint before you apply.
   - >-
     The guard and the drift check now also cover rules, views of partitions, views that a role reaches after SET ROLE, views of a table that
     ``state: absent`` takes out of a pattern, and views of a system catalog that the role cannot read, such as ``pg_authid``. Close such an
@@ -26,7 +27,7 @@ breaking_changes:
 security_fixes:
   - >-
     An export no longer switches off the check for ways around row security and hidden columns. It sets ``allow_bypass`` only for those
-    that exist and that it warns about.
+    that exist and that it warns about. To tell whether such a view takes writes, it waits for a migration's lock on that view.
   - An entry for SELECT on a view no longer accepts INSERT, UPDATE or DELETE through it, and one with ``until`` no longer accepts a lasting grant.
   - A column that is hidden from one role on a parent table no longer silences the check for another role.
 minor_changes:

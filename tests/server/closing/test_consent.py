@@ -118,7 +118,8 @@ def test_key_in_a_profile_covers_later_views_and_members(db: Database, admin: di
     as_owner(db, "CREATE MATERIALIZED VIEW p.later AS TABLE s.t")
     assert is_green(db, manifest, admin)
     manifest["memberships"] = [{"role": "p_reader", "members": "ann"}]
-    db.converge(manifest, **admin)
+    (warning,) = db.converge(manifest, **admin).find_findings("bypass_accepted")
+    assert (warning["severity"], warning["roles"]) == ("warning", ["ann"])
     assert can(db, "ann", "TABLE p.later")
     tenant = {**EVERYTHING, "role": "ben", "object": {**EVERYTHING["object"], "schema": "p"}}
     (guard,) = db.reconcile({**manifest, "grants": [*manifest["grants"], tenant]}, **admin).find_findings("unsafe_plan")
@@ -154,6 +155,25 @@ def test_row_security_on_a_partition_needs_no_key(db: Database, admin: dict[str,
     add_partitions(db, 31)
     as_owner(db, "ALTER TABLE s.r_p2031 ENABLE ROW LEVEL SECURITY")
     assert list_guarded(db, {"grants": [EVERYTHING]}, admin) == []
+
+
+@pytest.mark.parametrize("holder", ["PUBLIC", "editors"])
+def test_hint_names_no_role_that_the_manifest_leaves_alone(db: Database, admin: dict[str, Any], holder: str) -> None:
+    as_owner(db, VIEW, f"GRANT SELECT ON s.v TO {holder}")
+    db.sql("GRANT editors TO ann")
+    manifest = {"grants": [EVERYTHING, HIDE]}
+    warnings = db.converge(manifest, **admin).find_findings("restriction_bypassed")
+    assert [entry["role"] for entry in list_offered(warnings)] == ["ann"]
+    assert "state: absent" in warnings[0]["hint"], "except would leave the other holder's privilege"
+    assert is_green(db, {"grants": manifest["grants"] + list_offered(warnings)}, admin)
+
+
+@pytest.mark.usefixtures("shop")
+def test_export_accepts_a_partition_that_outlasts_its_parent(db: Database) -> None:
+    as_owner(db, READINGS)
+    add_partitions(db, 31, 32)
+    db.converge({"grants": [accept("r", until=SOON), accept("r_p*")]})
+    assert is_green(db, db.run_export(state_db=db.state.info.dbname)["manifest"], {})
 
 
 def test_red_check_delays_no_offboarding_and_no_expiry(db: Database, admin: dict[str, Any]) -> None:

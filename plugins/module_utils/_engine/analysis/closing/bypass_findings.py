@@ -24,8 +24,9 @@ from .openings import Status, name_roles
 
 _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
 
-_GUARD_ADVICE = "To keep them closed, leave them out of the entry that grants them, as with except"
-_DRIFT_ADVICE = "Revoke {} with state: absent or, for a role without an override in a managed schema, with except"
+_ABSENT_ADVICE = "To close them, add an entry with state: absent and if_exists: true"
+_EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, and set its future"
+_VIEW_ADVICE = "Alternatively, set security_invoker on each view that should apply its reader's policies"
 _PARTITION_ADVICE = "Alternatively, enable row security on each partition or child"
 _PATTERN_ADVICE = "To accept future ones too, set allow_bypass: true on the entry with the pattern"
 
@@ -43,13 +44,24 @@ class _Subject(NamedTuple):
 
 
 class _Target:
-    """One holder's bypasses that an entry for one name would accept."""
+    """One role's bypasses that an entry for one name would accept."""
 
     def __init__(self) -> None:
         self.columns: dict[str, set[str | None]] = defaultdict(set)
         self.roles: set[str] = set()
         self.objects: set[str] = set()
         self.tables: set[TableName] = set()
+        self.is_from_pattern = True
+        self.is_view = False
+
+    def add(self, bypass: Bypass, way: Way, column: str | None) -> None:
+        """Add one of a bypass's relations, for which the entry needs a column or, with None, the whole relation."""
+        self.columns[bypass.privilege].add(column)
+        self.roles.update(bypass.roles)
+        self.objects.add(way.relation.label)
+        self.tables.add(get_table_name(way.table))
+        self.is_from_pattern &= bypass.is_from_pattern
+        self.is_view |= way.relation.key.kind == "view" and bypass.privilege == "SELECT"
 
     def list_coverages(self, subject: _Subject) -> Iterator[Coverage]:
         """Yield the entries that it takes, one for each set of columns."""
@@ -70,11 +82,8 @@ def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Ite
             subject = _Subject(
                 bypass.status, bypass.limit, bypass.hidden, is_truncate, is_child, named.schema, bypass.ends
             )
-            target = targets[subject, bypass.holder, named.name]
-            target.columns[bypass.privilege].add(column)
-            target.roles.update(bypass.roles)
-            target.objects.add(way.relation.label)
-            target.tables.add(table)
+            for grantee in bypass.grantees:
+                targets[subject, grantee, named.name].add(bypass, way, column)
 
     by_holder: dict[tuple[_Subject, Coverage, str], dict[str, _Target]] = defaultdict(dict)
     for (subject, holder, name), target in targets.items():
@@ -100,16 +109,22 @@ def _choose_target(
 
 
 def note_accepted_bypasses(bypasses: Iterable[Bypass]) -> Iterator[Finding]:
-    """Yield a note for the accepted relations that still show the data that the plan closes."""
-    remaining = [each for each in bypasses if each.is_newly_closed]
-    for (holder, limit, hidden), same in group_by(
-        remaining, lambda each: (each.holder, each.limit, each.hidden)
-    ).items():
+    """Yield a note where an entry accepts a way to data that another closes, and a warning for its newcomers."""
+    notable = [each for each in bypasses if each.status is Status.ACCEPTED and each.is_reported]
+    for key, same in group_by(notable, lambda each: (each.holder, each.limit, each.hidden, each.roles)).items():
+        holder, limit, hidden, roles = key
         ways = [way for each in same for way in each.ways]
         objects = sorted({way.relation.label for way in ways})
         restriction = _name_restriction(limit, hidden, (way.table.label for way in ways))
-        message = f"allow_bypass lets {name_roles([holder])} bypass {restriction} through {join_names(objects)}"
-        yield Finding.info("bypass_accepted", message, roles=[holder], objects=objects)
+        subject = name_roles(list(roles or [holder]))
+        message = f"allow_bypass lets {subject} bypass {restriction} through {join_names(objects)}"
+        if roles:
+            hint = (
+                f'That comes with the new membership in "{holder}". Leave it out if the restriction should still apply.'
+            )
+            yield Finding.warning("bypass_accepted", message, roles=roles, objects=objects, hint=hint)
+        else:
+            yield Finding.info("bypass_accepted", message, roles=[holder], objects=objects)
 
 
 def index_accepted_bypasses(bypasses: Iterable[Bypass]) -> dict[tuple[str, TableName, str], str]:
@@ -155,8 +170,10 @@ def _advise(
     subject: _Subject, targets: Sequence[_Target], coverage: Coverage, holders: Sequence[str], names: Sequence[str]
 ) -> str:
     """Return a hint. It ends with the entry, so that this can be copied without any punctuation."""
-    is_guard = subject.status is Status.NEW and not subject.is_truncate
-    sentences = [_GUARD_ADVICE if is_guard else _DRIFT_ADVICE.format(", ".join(coverage.privileges))]
+    can_except = all(each.is_from_pattern for each in targets) and not subject.is_truncate
+    sentences = [_EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
+    if subject.limit is Limit.ROW_SECURITY and any(each.is_view for each in targets):
+        sentences.append(_VIEW_ADVICE)
     if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
         sentences.append(_PARTITION_ADVICE)
     entry = format_entry(coverage, holders, names, allow_bypass=True)

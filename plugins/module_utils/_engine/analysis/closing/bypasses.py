@@ -47,12 +47,14 @@ class Bypass(NamedTuple):
         privilege: The privilege.
         holder: The name of the role that holds it, or PUBLIC.
         ways: The relations.
-        roles: The names of the restricted roles. They are omitted if an entry accepts the relations.
+        roles: The names of the restricted roles. If an entry accepts the relations, it has only the newcomers.
+        grantees: The roles for an entry that accepts them. That is the holder if the manifest accounts for its
+            privilege, because a first entry for a role would also grant it USAGE, and end its ``ignore_roles``.
+        is_from_pattern: Whether ``except`` would take the privilege away.
         column: The column on which it holds the privilege, or None for the whole relations.
         is_narrowed: Whether it holds that column in place of the whole relations, because another one is hidden.
         ends: When the manifest lets the privilege expire.
         parents: The restricted tables whose descendants these are, and that the holder has for at least as long.
-        is_newly_closed: Whether the plan takes the restricted data itself away from one of the roles.
     """
 
     status: Status
@@ -62,11 +64,17 @@ class Bypass(NamedTuple):
     holder: str
     ways: Sequence[Way]
     roles: tuple[str, ...] = ()
+    grantees: tuple[str, ...] = ()
+    is_from_pattern: bool = False
     column: str | None = None
     is_narrowed: bool = False
     ends: datetime = NEVER
     parents: frozenset[TableName] = frozenset()
-    is_newly_closed: bool = False
+
+    @property
+    def is_reported(self) -> bool:
+        """Whether it causes a finding. An accepted one does if it defeats another entry, or has newcomers."""
+        return self.status is not Status.ACCEPTED or self.limit.is_declared or bool(self.roles)
 
 
 class _Case(NamedTuple):
@@ -75,13 +83,11 @@ class _Case(NamedTuple):
     Attributes:
         exposure: The way around a restriction, from ``Exposure.generalize``.
         had_relation: The roles that could use the privilege on the relation before the plan.
-        had_table: The roles that could use the data that an entry closes before the plan.
         on_columns: The declarations on the columns for which consent is enough.
     """
 
     exposure: Exposure
     had_relation: RoleSet
-    had_table: RoleSet
     on_columns: tuple[Declaration, ...]
 
 
@@ -132,39 +138,37 @@ class BypassFinder:
             layers += find_allowed(self._comparison.defaults, group.owner, schema, group.kind, declared.ancestry)
             for case, exposures in cases.items():
                 privilege = case.exposure.privilege
-                relevant = holders[privilege]
-                if not case.exposure.restriction.limit.is_declared:
-                    # The restriction is not the manifest's own, so only the privileges that it accounts for matter.
-                    own = [*layers, *(each.grantees for each in case.on_columns if group.column)]
-                    relevant = {oid for oid in relevant if any(_mentions(each, oid, privilege) for each in own)}
-                yield from self._judge(case, exposures, declared, group.column, relevant)
+                own = [*layers, *(each.grantees for each in case.on_columns if group.column)]
+                mentioned = {oid for oid in holders[privilege] if any(_mentions(each, oid, privilege) for each in own)}
+                # If the restriction is not the manifest's own, only the privileges that it accounts for matter.
+                relevant = holders[privilege] if case.exposure.restriction.limit.is_declared else mentioned
+                yield from self._judge(
+                    case, exposures, declared, group.column, {oid: oid in mentioned for oid in relevant}
+                )
 
     def _classify(self, group: ObjectGroup, schema: str | None, item: Object, exposure: Exposure) -> _Case:
-        restriction, before = exposure.restriction, self._sides.before
-        had = Acls.look_up(before, GroupKey(group.kind, schema, group.column), item.oid).find_users(exposure.privilege)
-        had_table = 0
-        if restriction.limit.is_declared:
-            key = self._exposures.relations[restriction.table].key._replace(
-                column=min(restriction.columns, default=None)
-            )
-            had_table = Acls.look_up(before, key, restriction.table).find_users(restriction.privilege)
-
+        before = Acls.look_up(self._sides.before, GroupKey(group.kind, schema, group.column), item.oid)
         columns = sorted(exposure.columns) if exposure.columns <= self._accepted_columns else []
         on_columns = []
         for column in [group.column] if group.column else columns:
             single = replace(group, column=column, members=ObjectList.of([item]))
             on_columns += [subset.declared for subset in self._comparison.declarations.split(single, schema)]
-        return _Case(exposure.generalize(), had, had_table, tuple(on_columns))
+        return _Case(exposure.generalize(), before.find_users(exposure.privilege), tuple(on_columns))
 
     def _judge(
-        self, case: _Case, exposures: Sequence[Exposure], declared: Declaration, column: str | None, holders: set[int]
+        self,
+        case: _Case,
+        exposures: Sequence[Exposure],
+        declared: Declaration,
+        column: str | None,
+        holders: Mapping[int, bool],
     ) -> Iterator[Bypass]:
-        """Yield the bypasses of each holder through the relations of one case."""
+        """Yield the bypasses of each holder through the relations of one case, given whether entries mention it."""
         exposure, restriction = exposures[0], exposures[0].restriction
         privilege = exposure.privilege
         hidden = restriction.columns[0] if restriction.limit is Limit.HIDDEN_COLUMN else ""
         ways = self._list_ways(exposures)
-        for holder in holders:
+        for holder, is_mentioned in holders.items():
             users = self._exposures.find_users(exposure, holder)
             if not users:
                 continue
@@ -175,12 +179,26 @@ class BypassFinder:
             bypass = Bypass(Status.ACCEPTED, restriction.limit, hidden, privilege, name, ways, ends=ends)
 
             others = self._exposures.find_users(exposure, holder, self._find_consenting(case, declared, ends))
-            if users & ~others:
-                yield bypass._replace(is_newly_closed=bool(users & ~others & case.had_table))
+            if accepted := users & ~others:
+                joining = accepted & ~case.had_relation if self._roles.collect([holder]) & case.had_relation else 0
+                yield bypass._replace(
+                    roles=self._name(self._find_newcomers(joining, case.had_relation, restriction.subjects))
+                )
             if others:
-                parents = self._find_parents(ways, holder, privilege, ends)
-                bypass = bypass._replace(column=column, is_narrowed=privilege in wanted.withheld, parents=parents)
+                is_granted = privilege in wanted.granted | wanted.withheld
+                is_named = privilege in declared.named.get(holder, NO_PRIVILEGES).ends
+                is_kept = name in self._decision.desired.roles and self._decision.desired.roles[name].additive
+                bypass = bypass._replace(
+                    grantees=(name,) if is_mentioned else self._name(others & restriction.subjects or others),
+                    is_from_pattern=is_granted and not (is_named or is_kept),
+                    column=column,
+                    is_narrowed=privilege in wanted.withheld,
+                    parents=self._find_parents(ways, holder, privilege, ends),
+                )
                 yield from self._divide(bypass, exposures, others, case.had_relation)
+
+    def _name(self, roles: RoleSet) -> tuple[str, ...]:
+        return tuple(self._roles.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
 
     def _divide(self, bypass: Bypass, exposures: Sequence[Exposure], users: RoleSet, had: RoleSet) -> Iterator[Bypass]:
         """Yield the part of a bypass that the plan opens, and the part that is open already."""
@@ -191,8 +209,7 @@ class BypassFinder:
         parts = ((Status.NEW, users, repaired), (Status.NEW, new, working), (Status.EXISTING, users & ~new, working))
         for status, roles, ways in parts:
             if roles and ways:
-                names = (self._roles.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
-                yield bypass._replace(status=status, roles=tuple(names), ways=ways)
+                yield bypass._replace(status=status, roles=self._name(roles), ways=ways)
 
     def _find_newcomers(self, gaining: RoleSet, had: RoleSet, subjects: RoleSet) -> RoleSet:
         """Return the roles that gain a relation, unless they are restricted only as members of groups that had it."""

@@ -112,9 +112,7 @@ def _predict_objects(proposal: Proposal, groups: Sequence[ObjectGroup]) -> Seque
 
 def _omit_impossible_writes(connection: Connection, bypasses: list[Bypass], options: Options) -> list[Bypass]:
     """Return the bypasses that the task reports, without the writes that their views reject. This locks those views."""
-    bypasses = [
-        each for each in bypasses if each.status is not Status.ACCEPTED or each.is_newly_closed or options.report
-    ]
+    bypasses = [each for each in bypasses if each.is_reported or options.report]
     writes = [each for each in bypasses if each.privilege != "SELECT"]
     views = {way.relation.item.oid for each in writes for way in each.ways if way.relation.key.kind == "view"}
     updatable = read(connection, query_updatable(views))

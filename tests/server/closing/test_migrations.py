@@ -48,6 +48,9 @@ OPENINGS = {
     "newest partition detached": Case(PARTITIONED, all_except("wages"), [PARTITION, DETACH], "* FROM s.y1"),
     "detached with a hidden column": Case(f"{PARTITIONED}; {PARTITION}", hide(), [DETACH], "pay FROM s.y1"),
     "new partition detached with a hidden column": Case(PARTITIONED, hide(), [PARTITION, "", DETACH], "pay FROM s.y1"),
+    "detached before its parent changed": Case(
+        f"{PARTITIONED}; {PARTITION}; CREATE TABLE s.newer ()", all_except("wages"), [DETACH, "ALTER TABLE s.wages ADD more int"], "* FROM s.y1"
+    ),
     "child with a further column released": Case(
         WAGES, ABSENT, ["CREATE TABLE s.y1 (more int) INHERITS (s.wages)", "ALTER TABLE s.y1 NO INHERIT s.wages"], "* FROM s.y1"
     ),
@@ -115,6 +118,7 @@ HARMLESS = {
     "partition of an open table detached": Case(
         PARTITIONED, all_except("u"), [PARTITION, "CREATE TABLE s.newer ()", "", DETACH], "* FROM s.y1"
     ),
+    "privilege revoked by hand": Case(WAGES, hide(), ["REVOKE ALL ON s.t FROM ann"], "* FROM s.t"),
     "privileges lost in a restore": Case(WAGES, hide(), ["REVOKE ALL ON ALL TABLES IN SCHEMA s FROM ann"], "* FROM s.t"),
 }  # fmt: skip
 
@@ -171,13 +175,17 @@ def test_rename_is_told_from_a_creation(db: Database, admin: dict[str, Any], kin
     assert guard["objects"] == ["s.staff"]
 
 
-def test_deleting_a_closing_entry_needs_one_approval(db: Database, admin: dict[str, Any]) -> None:
-    db.converge({"grants": all_except("t", "x*")}, **admin)
-    manifest = {"grants": all_except("x*")}
-    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.t"]]
-    db.converge(manifest, approve=True, **admin)
+def test_deleting_a_closing_entry_needs_at_most_one_approval(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"grants": [*hide("t", "note"), *all_except("x*")]}, **admin)
+    assert [guard["objects"] for guard in find_guards(db, {"grants": all_except("x*")}, admin)] == [["s.t"]]
+    db.converge({"grants": all_except("x*")}, approve=True, **admin)
     as_owner(db, WAGES)
-    db.converge(manifest, **admin)
+    db.converge({"grants": all_except("x*")}, **admin)
+
+
+def test_first_apply_beside_grants_by_hand_needs_no_approval(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, WAGES, "CREATE TABLE s.newer (); GRANT SELECT ON s.newer TO ann")
+    db.converge({"grants": hide()}, **admin)
 
 
 def test_further_pattern_is_a_first_apply(db: Database, admin: dict[str, Any]) -> None:

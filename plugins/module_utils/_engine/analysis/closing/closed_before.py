@@ -105,7 +105,7 @@ class _Signs:
         if suspicion := self._compare_with_closed(member):
             return suspicion
         suspicion = self._examine_names(member, closing)
-        if suspicion is None and self._is_older(member.item.oid, max(references)):
+        if suspicion is None and self._is_older(member, max(references)):
             suspicion = _Suspicion("it is older than an object that the role has through the same pattern")
         return None if suspicion is None or self._repeats(member, self._partitioned) else suspicion
 
@@ -209,9 +209,8 @@ class _Signs:
             oldest = self._find_oldest(name)
             return oldest is None or oldest > member.item.oid
         # Only a relation shows whether it was renamed, and a child does not show that of its parent.
-        parents = self._before.inheritance.find_parents(TableName(self._standing.schema, member.item.name))
         is_misspelled = is_required and bool(get_close_matches(name, [member.item.name]))
-        is_candidate = history is None or bool(parents) or is_misspelled
+        is_candidate = history is None or self._is_child(member) or is_misspelled
         return is_candidate and not is_pattern(name) and self._find_oldest(name) is None
 
     def _find_oldest(self, name: str) -> int | None:
@@ -222,12 +221,18 @@ class _Signs:
 
     # ---- an object that is older than another one
 
-    def _is_older(self, oid: int, other: int) -> bool:
-        if oid not in self._histories or other not in self._histories:
-            return oid < other
+    def _is_older(self, member: Member, other: int) -> bool:
+        """Return whether an object predates another, unless it is a relation that was never renamed or detached."""
+        history = self._histories.get(member.item.oid)
+        if history is None or other not in self._histories:
+            return member.item.oid < other
         # After an OID wraparound, a relation with a lower one can have been created after the other's last GRANT.
-        since_creation = self._histories[oid].since_creation
-        return oid < other and (since_creation is None or since_creation >= self._histories[other].since_change)
+        is_recent = history.since_creation is not None and history.since_creation < self._histories[other].since_change
+        has_moved = history.was_altered or history.may_be_detached or self._is_child(member)
+        return member.item.oid < other and has_moved and not is_recent
+
+    def _is_child(self, member: Member) -> bool:
+        return bool(self._before.inheritance.find_parents(TableName(self._standing.schema, member.item.name)))
 
     def _find_newest(self, entry: GrantEntry, member: Member) -> int | None:
         """Return the OID of the newest object that shows when a pattern was last applied.

@@ -1,8 +1,9 @@
 ---
 release_summary: |
-  Version 3.0.0 makes consent to a way around row security or a hidden column explicit, with ``allow_bypass: true``.
+  Version 3.0.0 makes consent to a way around row security or a hidden column explicit, with ``allow_bypass: true``, and keeps
+  closed data closed after a migration.
 
-  To upgrade, run ``ansible-playbook site.yml --check`` before the next apply. If it warns with ``restriction_bypassed`` or
+  To upgrade, run ``ansible-playbook site.yml --check`` before the next apply, and review its revocations. If it warns with ``restriction_bypassed`` or
   ``column_hidden``, either close the object or add the entry at the end of the hint to ``grants``. The state store, plan files,
   exports and scripts of earlier versions need no migration.
 major_changes:

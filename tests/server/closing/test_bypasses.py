@@ -216,7 +216,8 @@ def test_view_from_a_default_privilege_is_drift_until_an_entry_decides(
 
 def test_except_that_revokes_nothing_does_not_turn_the_check_green(db: Database, admin: dict[str, Any]) -> None:
     secure(db, "CREATE VIEW s.v AS TABLE s.t; GRANT SELECT ON s.v TO ann")
-    manifest = {"grants": [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": "v"}}]}
+    override = {"name": "ann", "login": True, "privilege_reconciliation": "additive"}
+    manifest = {"roles": [override], "grants": [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": "v"}}]}
     assert db.converge(manifest, **admin).find_findings("restriction_bypassed")
     assert sees_ben(db)
 

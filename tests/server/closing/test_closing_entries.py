@@ -303,10 +303,3 @@ def test_export_of_one_group_is_green_if_its_member_inherits_through_another(db:
     db.sql("CREATE ROLE grp; CREATE ROLE team IN ROLE grp; CREATE ROLE bi LOGIN IN ROLE team")
     db.sql("GRANT grp TO bi" + (" WITH INHERIT FALSE" if db.version >= 16 else ""))
     assert is_green(db, db.run_export(roles=["grp"])["manifest"], {})
-
-
-def test_exclusive_names_the_roles_that_a_pattern_exempts(db: Database, admin: dict[str, Any]) -> None:
-    manifest = {"grants": [select_entry("ann", "*"), select_entry("ben", "t", exclusive=True)]}
-    (note,) = db.converge(manifest, **admin).find_findings("access_accepted")
-    assert (note["roles"], note["objects"]) == (["ann"], ["table s.t"])
-    assert "from the pattern in grants[0]" in note["message"]

@@ -138,7 +138,9 @@ def test_export_creates_the_same_access_on_another_server(
     applied = elsewhere.converge(**write_manifest(result, tmp_path))
     # Some of the databases have privileges that their grantees cannot use without USAGE.
     assert applied.changed
-    assert {each["code"] for each in applied.findings if each["severity"] == "warning"} <= {"privilege_unusable"}
+    warnings = {each["code"] for each in applied.findings if each["severity"] == "warning"} - {"privilege_unusable"}
+    # Supabase grants ALL to its API roles, also on tables with row security.
+    assert warnings == ({"truncate_unrestricted"} if name == "supabase" else set())
     differences = drop_redundant(read_facts(db)) ^ drop_redundant(read_facts(elsewhere))
     assert [str(fact) for fact in sorted(differences) if not any(entry.explains(fact) for entry in skipped)] == []
     assert [

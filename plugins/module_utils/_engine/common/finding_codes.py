@@ -147,6 +147,7 @@ CODES: Mapping[str, Consequence] = {
     "public_on_future_objects": PASSES,
     "removed_user_keeps_login": PASSES,
     "removed_users_disabled": PASSES,
+    "restriction_ineffective": PASSES,
     "result_too_large": PASSES,
     "retirement_skipped": PASSES,
     "role_expired": PASSES,

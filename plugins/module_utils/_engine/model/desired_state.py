@@ -15,7 +15,7 @@ from typing import Optional
 
 from ..common.timestamps import format_timestamp
 from .parts import Part
-from .policy import DesiredMembership, Policy
+from .policy import DesiredMembership, GrantEntry, Policy
 
 #: The value of ``Membership.key``: the OIDs of the group, the member and, on PostgreSQL 16 and later, the grantor.
 MembershipKey = tuple[int, int, Optional[int]]
@@ -68,6 +68,7 @@ class DesiredState(Policy):
         upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
         temporary_memberships: The temporary memberships that the plan must keep or, if they have expired, revoke.
         temporary_rows: All temporary memberships, including those that the manifest no longer allows.
+        unreached_entries: The entries with ``state: absent`` for the unlisted schemas that their schema patterns miss.
         part: Which of the differences belong to this transaction.
     """
 
@@ -81,6 +82,7 @@ class DesiredState(Policy):
     upcoming_expiries: Mapping[str, datetime] = field(default_factory=dict)
     temporary_memberships: Mapping[MembershipKey, TemporaryMembership] = field(default_factory=dict)
     temporary_rows: frozenset[MembershipKey] = frozenset()
+    unreached_entries: tuple[GrantEntry, ...] = ()
     part: Part = field(default_factory=Part)
 
     @classmethod

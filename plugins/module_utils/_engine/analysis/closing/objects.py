@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from ...access.grants import GroupKey
 from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
-from ...common.privileges import ALL
+from ...common.privileges import ALL, is_system_schema
 from ...model.objects import Object, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges
@@ -115,10 +115,11 @@ class ObjectOpenings:
             if not role & after.find_members(holder, privilege):
                 continue
             reason = ", as the owner" if holder == after.owner else _WHOLE_TABLE if holder & on_table else ""
-            hint = self._rules.advise_on_absent(role, holder, after.owner)
-            status = Status.EXISTING
-            if self._has_other_purpose(objects, grantee, wanted, privilege, holder):
-                status = Status.ACCEPTED
+            is_listed = self._roles.get_name(holder) in self._closing[source].roles
+            hint = self._rules.advise_on_absent(
+                role, holder, after.owner, is_listed=is_listed and bool(holder & on_table)
+            )
+            status = self._judge_absent(objects, grantee, wanted, privilege, holder)
             self._add(objects, privilege, Opening(source, ABSENT, status, role, holder, reason, hint))
 
         if role & self._roles.superusers[AFTER_SET_ROLE]:
@@ -129,10 +130,10 @@ class ObjectOpenings:
                     opening = Opening(source, ABSENT, status, role, superuser, ", as a superuser", hint)
                     self._add(objects, privilege, opening)
 
-    def _has_other_purpose(
+    def _judge_absent(
         self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str, holder: RoleSet
-    ) -> bool:
-        """Return whether an entry only keeps a direct grant away, and so may leave the access through ``holder``."""
+    ) -> Status:
+        """Return the status of the access through ``holder``, which an entry against a direct grant can allow."""
         group, schema, subset = objects.compared
         role = self._roles.bits[grantee]
         allowed = []
@@ -143,13 +144,16 @@ class ObjectOpenings:
         # An export has no other way to say that a role lacks an implied or an initial privilege.
         if self._cancels(objects, grantee, wanted, privilege):
             # The USAGE on a schema is not implied while PUBLIC has it, or for the schema's owner.
-            return group.kind != "schema" or holder not in (PUBLIC_BIT, role)
+            is_open = group.kind == "schema" and holder in (PUBLIC_BIT, role)
+            return Status.EXISTING if is_open else Status.ACCEPTED
         if role & self._rules.predefined:
-            return True
-        if holder == role or not holder & self._rules.declared or privilege in wanted.withheld:
-            return False
+            return Status.ACCEPTED
+        # On a built-in column, an export's entry likewise stands for an initial privilege.
+        is_hidden = privilege in wanted.hidden and not (group.extension or is_system_schema(schema or ""))
+        if holder == role or not holder & self._rules.declared or privilege in wanted.withheld or is_hidden:
+            return Status.EXISTING
         is_unmanaged = group.extension or find_claims(group, schema, subset, self._scope) is None
-        return is_permitted or is_unmanaged or self._rules.keeps_undeclared(role)
+        return Status.GUARDED if is_permitted or is_unmanaged or self._rules.keeps_undeclared(role) else Status.EXISTING
 
     def _cancels(self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str) -> bool:
         """Return whether an entry cancels a USAGE that another one implies, or would imply if its objects existed."""
@@ -169,25 +173,24 @@ class ObjectOpenings:
         after = objects.after
         declared = objects.compared.subset.declared
         source = declared.exclusive[privilege]
-        if privilege in declared.named_exclusive:
-            for oid, wanted in declared.grantees.items():
-                if privilege in wanted.granted - declared.named.get(oid, NO_PRIVILEGES).granted:
-                    role = self._roles.collect([oid]) & ~after.owner
-                    reason = f" from the pattern in {wanted.sources[privilege][0]}"
-                    self._add(objects, privilege, Opening(source, EXCLUSIVE, Status.ACCEPTED, role, role, reason, ""))
+        is_named = privilege in declared.named_exclusive
         # The plan revokes the privilege from all other holders, or reports why it does not.
         holders = after.find_holders(privilege) & self._rules.reserved
+        holders |= after.find_holders(privilege) & self._find_matching([declared], privilege) if is_named else 0
         on_table = after.find_table_holders(privilege) if self._closing[source].columns else 0
         for part, on_its_table in self._split_by_table(objects) if holders | on_table else ():
-            entitled = after.owner | self._find_entitled([declared, on_its_table], privilege)
+            declarations = [declared, on_its_table]
+            matching = self._find_matching(declarations, privilege) if is_named else 0
+            entitled = after.owner | (self._find_entitled(declarations, privilege) & ~matching)
             permitted = self._rules.find_permitted(entitled)
             for holder in split_roles((holders | on_table) & ~entitled):
                 users = after.find_members(holder, privilege) & ~permitted & ~self._find_hiding(declared, privilege)
                 if holder == PUBLIC_BIT:
                     users &= PUBLIC_BIT | self._roles.logins
                 is_grant_on_table = bool(holder & on_table & ~self._rules.predefined)
-                hint = self._rules.advise_on_exclusive(holder, on_table=is_grant_on_table)
-                reason = _WHOLE_TABLE if is_grant_on_table else ""
+                is_from_pattern = bool(holder & matching) and not is_grant_on_table
+                hint = self._rules.advise_on_exclusive(holder, on_table=is_grant_on_table, from_pattern=is_from_pattern)
+                reason = _WHOLE_TABLE if is_grant_on_table else ", from a pattern" if is_from_pattern else ""
                 self._add(part, privilege, Opening(source, EXCLUSIVE, Status.EXISTING, users, holder, reason, hint))
 
     def _split_by_table(self, objects: _Objects) -> Iterator[tuple[_Objects, Declaration]]:
@@ -204,6 +207,16 @@ class ObjectOpenings:
             for oid, wanted in declared.grantees.items()
             if privilege in wanted.granted | wanted.tolerated | wanted.implied
         )
+
+    def _find_matching(self, declarations: Sequence[Declaration], privilege: str) -> RoleSet:
+        """Return the roles to which entries grant a privilege only through patterns."""
+        granted = named = 0
+        for declared in declarations:
+            granted |= self._roles.collect(oid for oid, each in declared.grantees.items() if privilege in each.granted)
+            named |= self._roles.collect(
+                oid for oid, each in declared.named.items() if privilege in each.granted | each.implied
+            )
+        return granted & ~named
 
     def _find_hiding(self, declared: Declaration, privilege: str) -> RoleSet:
         """Return the roles for which an entry with ``state: absent`` decides the same privilege."""

@@ -40,6 +40,8 @@ class Status(Enum):
     EXISTING = auto()
     #: The entry does not rule it out.
     ACCEPTED = auto()
+    #: The entry would not rule it out if the role had it already, so the plan that opens it stops at a guard.
+    GUARDED = auto()
 
 
 class Opening(NamedTuple):
@@ -171,11 +173,16 @@ class Openings:
         self._privileges: dict[Opening, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
 
     def add(self, opening: Opening, had_access: RoleSet, privilege: str, labels: Iterable[str]) -> None:
-        """Record an opening on some objects. Unless it is accepted, it is new for roles that lack ``had_access``."""
+        """Record an opening on some objects. Unless it is accepted, ``had_access`` decides its status for each role."""
         parts = [opening]
         if opening.status is not Status.ACCEPTED:
-            new = opening._replace(status=Status.NEW, roles=opening.roles & ~had_access)
-            parts = [new, opening._replace(status=Status.EXISTING, roles=opening.roles & had_access)]
+            new, old = (
+                (Status.GUARDED, Status.ACCEPTED) if opening.status is Status.GUARDED else (Status.NEW, Status.EXISTING)
+            )
+            parts = [
+                opening._replace(status=new, roles=opening.roles & ~had_access),
+                opening._replace(status=old, roles=opening.roles & had_access),
+            ]
         for label in labels:
             for part in parts:
                 if part.roles:
@@ -202,7 +209,7 @@ def name_roles(names: list[str]) -> str:
 
 
 def _conjugate(status: Status, names: list[str]) -> str:
-    if status is Status.NEW:
+    if status in (Status.NEW, Status.GUARDED):
         return "would have"
     return "have" if len(names) > 1 else "has"
 
@@ -216,4 +223,5 @@ def describe_opening(
             "access_accepted", f"{fact}, which {source} does not rule out", roles=roles, objects=objects
         )
     message = f"{fact}, despite {key}"
-    return Finding(source, message=message, hint=hint, code=ACCESS_OPEN, roles=tuple(roles), objects=tuple(objects))
+    code = "unsafe_plan" if status is Status.GUARDED else ACCESS_OPEN
+    return Finding(source, message=message, hint=hint, code=code, roles=tuple(roles), objects=tuple(objects))

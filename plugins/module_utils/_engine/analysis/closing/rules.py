@@ -77,14 +77,18 @@ class ClosingRules(NamedTuple):
         """Return the roles that may have an exclusive privilege, given its owner and its declared holders."""
         return self.after.roles.reach(AFTER_SET_ROLE, holders) | self.exempt
 
-    def advise_on_absent(self, role: RoleSet, holder: RoleSet, owner: RoleSet) -> str:
-        """Return the hint for a role that has an absent privilege because ``holder`` has it."""
+    def advise_on_absent(self, role: RoleSet, holder: RoleSet, owner: RoleSet, *, is_listed: bool) -> str:
+        """Return the hint for a role that has an absent privilege because ``holder`` has it.
+
+        ``is_listed`` says that the entry already hides its columns from the holder, which has their whole table.
+        """
         name = self.after.roles.get_name(holder)
         if holder == owner:
             transfer = "Give the objects another owner, with owner and enforce_owner under schemas"
             advice = transfer if holder == role else END_MEMBERSHIP
-        elif holder == role:
-            advice = "Grant the role the whole table in the manifest, so that it gets every other column instead"
+        elif holder == role or is_listed:
+            grantee = "the role" if holder == role else f'"{name}"'
+            advice = f"Grant {grantee} the whole table in the manifest, so that it gets every other column instead"
         elif holder == PUBLIC_BIT:
             advice = "Add PUBLIC to this entry's role, and grant the privilege to the roles that need it"
         elif holder & self.predefined:
@@ -97,12 +101,14 @@ class ClosingRules(NamedTuple):
         """Return the hint for a role that has an absent privilege because it is a superuser, or can become one."""
         return f"{'Declare the role with superuser: false' if role == superuser else END_MEMBERSHIP}. {_TO_ACCEPT}"
 
-    def advise_on_exclusive(self, holder: RoleSet, *, on_table: bool) -> str:
+    def advise_on_exclusive(self, holder: RoleSet, *, on_table: bool, from_pattern: bool) -> str:
         """Return the hint for the users of an exclusive privilege that ``holder`` has, possibly on a whole table."""
         name = self.after.roles.get_name(holder)
-        if holder & self.predefined:
-            return f"{END_MEMBERSHIP}. To accept the access, add the role to this entry's role."
         advice = f'Add an entry for "{name}" with state: absent and the same privileges, objects and columns'
-        if on_table:
+        if from_pattern:
+            advice = f'List the objects under except in the entry with the pattern for "{name}", and set its future'
+        elif holder & self.predefined:
+            advice = END_MEMBERSHIP
+        elif on_table:
             advice += ", and one that grants it the whole table, so that it gets every other column instead"
         return f'{advice}. To accept the access, add "{name}" to this entry\'s role.'

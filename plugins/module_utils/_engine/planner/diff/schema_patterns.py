@@ -13,13 +13,14 @@ from dataclasses import replace
 
 from ...common.failure import as_failure
 from ...common.findings import Finding, join_names
-from ...common.patterns import is_pattern, matches
+from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
 from ...model.desired_state import DesiredState
 from ...model.not_read import require
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
 from ...model.snapshot import Snapshot
+from .scope import belongs_to_provider
 
 
 def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
@@ -74,6 +75,7 @@ class _PatternExpander:
         #: The names of the roles that profiles generate, by the role name that contains the pattern and by schema.
         self._generated: dict[str, dict[str, str]] = {}
         self._warnings: list[Finding] = []
+        self._known_schemas = known_schemas
         for pattern, schema in desired.schemas.items():
             if is_pattern(pattern):
                 self._add_matching_schemas(pattern, schema, known_schemas)
@@ -104,16 +106,39 @@ class _PatternExpander:
             grants=tuple(grants),
             default_privileges=tuple(defaults),
             named_roles=named_roles,
+            unreached_entries=tuple(self._list_unreached(snapshot)),
             warnings=tuple(warnings),
         )
 
     def _add_matching_schemas(self, pattern: str, schema: DesiredSchema, known_schemas: Sequence[str]) -> None:
         names = [name for name in known_schemas if matches(name, pattern)]
         self._matches[pattern] = names
+        self._warnings += self._warn_about_ignored(
+            pattern, schema, [name for name in names if name not in self._desired.schemas]
+        )
         for name in names:
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):
             self._warnings.append(Finding.warning("no_match", f'no schema matches "{pattern}"', path=schema.source))
+
+    def _warn_about_ignored(self, pattern: str, schema: DesiredSchema, names: Sequence[str]) -> Iterator[Finding]:
+        """Yield a warning if ``ignore_schemas`` overlaps a pattern. A wider item is meant for the remaining schemas."""
+        for item in self._desired.ignore_schemas:
+            if not matches(pattern, item) and (both := [name for name in names if matches(name, item)]):
+                message = f'"{item}" in ignore_schemas has no effect on {join_names(both)}, which "{pattern}" manages'
+                hint = "Under schemas, narrow the pattern, or list these schemas by name if they should be managed."
+                yield Finding.warning("restriction_ineffective", message, objects=both, path=schema.source, hint=hint)
+
+    def _list_unreached(self, snapshot: Snapshot) -> Iterator[GrantEntry]:
+        """Yield each entry with ``state: absent`` for each unlisted schema that its schema pattern would match."""
+        unlisted = [snapshot.schema_named(name) for name in self._known_schemas if name not in self._schemas]
+        names = [each.name for each in unlisted if each and not belongs_to_provider(each, snapshot)]
+        names = [name for name in names if not matches_any(name, self._desired.ignore_schemas)]
+        for entry in self._desired.grants:
+            pattern = _get_schema_name(entry)
+            for name in names if entry.is_absent and is_pattern(pattern) else ():
+                if matches(name, str(pattern)):
+                    yield replace(entry, name=name) if entry.kind == "schema" else replace(entry, schema=name)
 
     def _expand_roles(self) -> dict[str, DesiredRole]:
         roles: dict[str, DesiredRole] = {}

@@ -19,6 +19,7 @@ from ...analysis.closing.bypasses import Bypass, BypassFinder
 from ...analysis.closing.closed_before import find_reopenings, list_needed_histories
 from ...analysis.closing.closed_data import find_closed_data, list_declared_restrictions, warn_about_repeated_columns
 from ...analysis.closing.findings import find_open_access, has_closing_entries
+from ...analysis.closing.ineffective import warn_about_excepted_owners, warn_about_unreached_schemas
 from ...analysis.closing.openings import Sides, Status
 from ...analysis.closing.standing import list_standings
 from ...analysis.closing.usage import report_unusable_privileges
@@ -34,6 +35,7 @@ from ...model.options import Options
 from ...model.prediction.databases import remove_database
 from ...model.prediction.predict import predict
 from ..inspect.all_objects import list_uninspected_schemas
+from ..inspect.lookups import find_schema_oids
 from ..proposal import Proposal
 from .assessment import Assessment
 
@@ -57,8 +59,25 @@ def assess_closed_access(connection: Connection, proposal: Proposal, assessment:
         assessment.problems += findings[Status.NEW]
         assessment.open_access += findings[Status.EXISTING]
         assessment.notes += findings[Status.ACCEPTED]
+        assessment.guards += findings[Status.GUARDED]
         for finding in report_unusable_privileges(decision, sides):
             (assessment.notes if finding.severity == INFO else assessment.warnings).append(finding)
+
+    if decision.desired.part.has_local_objects:
+        _assess_restrictions(connection, proposal, sides, assessment, options)
+
+
+def _assess_restrictions(
+    connection: Connection, proposal: Proposal, sides: Sides, assessment: Assessment, options: Options
+) -> None:
+    """Add the restrictions that have no effect, that a migration has undone, or that roles can get around."""
+    inspection, decision = proposal.inspection, proposal.decision
+    unreached = {
+        entry.schema for entry in decision.desired.unreached_entries if entry.schema
+    } - inspection.scope.inspected
+    others = read(connection, query_objects(find_schema_oids(inspection.snapshot, unreached)))
+    ineffective = (*warn_about_excepted_owners(decision), *warn_about_unreached_schemas(decision, others))
+    assessment.warnings += sort_findings(ineffective)
 
     standings = list_standings(decision, sides)
     histories = read(connection, query_histories(list_needed_histories(standings)))

@@ -73,6 +73,8 @@ class DesiredPrivileges:
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
         ruled_out: The privileges that no default privilege permits, because of ``except``, ``columns`` or a parent.
+        reclaimed: The source location of each privilege that ``except`` revokes even from an unmanaged object, unless
+            another entry grants it.
         hidden: On a column, the ``absent`` privileges that an entry for that column hides, here or on a parent.
         unaccepted: The ``hidden`` privileges of a parent that an entry grants by name, but without ``allow_bypass``.
         ends: When the last entry that grants each privilege ends, here or on a parent.
@@ -93,6 +95,7 @@ class DesiredPrivileges:
     tolerated_option: set[str] = field(default_factory=set)
     excepted: set[str] = field(default_factory=set)
     ruled_out: set[str] = field(default_factory=set)
+    reclaimed: dict[str, str] = field(default_factory=dict, compare=False)
     hidden: set[str] = field(default_factory=set, compare=False)
     unaccepted: set[str] = field(default_factory=set, compare=False)
     ends: dict[str, datetime] = field(default_factory=dict, compare=False)
@@ -130,6 +133,7 @@ class BoundEntry(NamedTuple):
             state store, where columns have their own records, and for a table with a hidden column.
         tolerated: Whether the entry only lets a child table keep the privileges, as during its parent's expiry.
         ruled_out: Whether the entry only keeps default privileges from permitting the privileges.
+        reclaims: Whether such an entry stands for an ``except``, which revokes them on any object.
         expiring: Whether the entry has ``until``.
         ends: The time of that expiry, unless the entry is implied.
         hides: Whether the entry has ``state: absent`` for columns.
@@ -147,6 +151,7 @@ class BoundEntry(NamedTuple):
     spares_columns: bool = False
     tolerated: bool = False
     ruled_out: bool = False
+    reclaims: bool = False
     expiring: bool = False
     ends: datetime = NEVER
     hides: bool = False
@@ -180,7 +185,7 @@ def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[Bound
 def _affects_columns(entry: BoundEntry) -> bool:
     """Return whether an entry for a table revokes privileges or grant options on its columns too."""
     if entry.present:
-        return entry.option is False
+        return entry.option is False or entry.reclaims
     return not entry.spares_columns
 
 
@@ -201,6 +206,8 @@ def _combine_for_grantee(entries: tuple[BoundEntry, ...], table_entries: tuple[B
     for entry in (*entries, *table_revokes):
         _add_entry(wanted, entry)
     for entry in (*entries, *table_entries):
+        if entry.reclaims:
+            wanted.reclaimed.update(dict.fromkeys(entry.privileges, entry.source))
         if entry.present and entry.option is False:
             _deny_option(wanted, entry)
 

@@ -83,6 +83,7 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
         ruled_out=own.ruled_out | ruled_out,
+        reclaimed=dict(own.reclaimed),
         ends=dict(own.ends),
         accepted=dict(own.accepted),
     )
@@ -94,6 +95,7 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         wanted.tolerated |= parent.granted | parent.tolerated
         wanted.tolerated_option |= parent.option | parent.tolerated_option
         wanted.without_option |= parent.without_option - wanted.option
+        wanted.reclaimed.update((name, source) for name, source in parent.reclaimed.items() if name in ruled_out)
         extend_times(wanted.ends, parent.ends)
         extend_times(wanted.accepted, parent.accepted)
 

@@ -25,9 +25,8 @@ from ....model.inheritance import TableName
 from ....model.objects import Object
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Snapshot
+from ..filters import NEW_PARTITION
 from .restricted_grantees import index_restricted_grantees, matches_name
-
-NEW_PARTITION = "new_partition"
 
 
 def skip_new_partitions(

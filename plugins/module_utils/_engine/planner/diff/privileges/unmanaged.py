@@ -21,7 +21,7 @@ from ..filters import is_in_part, skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import find_owners
 from ..scope import Scope
-from .bound_entries import BoundEntries, Grantees
+from .bound_entries import NO_PRIVILEGES, BoundEntries, Grantees
 from .declarations import Declarations
 from .defaults import BoundDefaults, find_allowed
 from .differences import compare_acl, sort_differences
@@ -99,8 +99,9 @@ def _compare_group(
                 continue
             privileges = difference.privileges
             if not difference.option:
-                # The plan itself revokes exclusive privileges.
-                privileges = privileges.difference(declared.exclusive)
+                # The plan itself revokes exclusive and excepted privileges.
+                reclaimed = declared.grantees.get(difference.grantee, NO_PRIVILEGES).reclaimed
+                privileges = privileges.difference(declared.exclusive, reclaimed)
             if privileges:
                 yield Revoke(
                     make_target(group, subset.objects, snapshot),

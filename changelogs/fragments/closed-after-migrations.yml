@@ -2,19 +2,18 @@
 major_changes:
   - >-
     Closed tables and hidden columns stay closed after a migration. If a pattern would give a role a renamed table, a detached partition or a
-    renamed column that was closed to it, the plan stops at a guard, whose hint has the entry that keeps it closed. This replaces most
-    ``object_missing`` errors for a missing name under ``except`` or with ``state: absent``, so a new table no longer fails the run after such a name's
-    table was dropped, or where only another tenant has it.
+    renamed column that was closed to it, the plan stops at a guard, whose hint has the entry that keeps it closed. This replaces the
+    ``object_missing`` error for a missing name with ``state: absent`` and ``if_exists``, so a closed table that only one tenant has no longer fails the run.
 breaking_changes:
   - >-
-    A role with ``except`` or ``state: absent`` in a schema no longer gets a new partition through a pattern with ``future: false`` if it has the
-    parent through that pattern, and the partition is no drift. If the role queries partitions directly, as ``pg_dump`` does, add an entry
+    A role with ``except`` or ``state: absent`` in a schema no longer gets further partitions through a pattern with ``future: false`` if it has the
+    parent through that pattern, and a new partition is no drift. If the role queries partitions directly, as ``pg_dump`` does, add an entry
     that matches only them, such as ``name: "events_p*"``.
   - >-
     ``except`` now revokes the privilege from its entry's roles in an unlisted schema too. To keep it, grant the object in another entry, or
-    give the role ``privilege_reconciliation: additive``.
+    give the role ``privilege_reconciliation: additive``. The admin login needs the authority to revoke it, or the run fails with ``insufficient_privilege``.
   - >-
-    A membership that opens a table with ``state: absent`` for its member now stops at a guard, even where the entry may leave access through a
+    A membership or a grant to a group that opens a table with ``state: absent`` for a member now stops at a guard, even where the entry may leave access through a
     declared group. Approve the plan, or delete the entry. A hidden column that stays readable through a group always fails with ``access_open``.
     Add the group to the entry and grant it the whole table, or delete the entry.
   - >-

@@ -85,6 +85,16 @@ def test_membership_that_opens_an_absent_table_stops_at_a_guard(
     assert is_green(db, manifest, admin)
 
 
+def test_role_without_any_direct_grant_follows_its_group_to_a_new_table(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "GRANT SELECT ON s.t, s.u TO ann")
+    grants = [select_entry("editors", "*", future=False), select_entry("ann", "*", state="absent")]
+    manifest = {"roles": ROLES, "memberships": MEMBERSHIP, "grants": grants}
+    db.converge(manifest, **admin)
+    as_owner(db, "CREATE TABLE s.new ()")
+    db.converge(manifest, **admin)
+    assert can(db, "ann", "TABLE s.new")
+
+
 def test_hidden_column_is_not_left_to_a_group_in_an_unlisted_schema(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, "GRANT SELECT ON s.t TO editors")
     db.converge({"roles": ROLES, "memberships": MEMBERSHIP}, **admin)

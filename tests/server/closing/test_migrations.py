@@ -51,6 +51,18 @@ OPENINGS = {
     "detached before its parent changed": Case(
         f"{PARTITIONED}; {PARTITION}; CREATE TABLE s.newer ()", all_except("wages"), [DETACH, "ALTER TABLE s.wages ADD more int"], "* FROM s.y1"
     ),
+    "newest partition detached and changed": Case(
+        PARTITIONED, hide(), [PARTITION, "", DETACH, "ALTER TABLE s.y1 ADD archived date"], "pay FROM s.y1"
+    ),
+    "saved before a change": Case(
+        WAGES, hide(), ["CREATE TABLE s.wages_bak AS TABLE s.wages; ALTER TABLE s.wages ADD more int"], "pay FROM s.wages_bak"
+    ),
+    "rebuilt with a renamed column": Case(
+        WAGES, hide(if_exists=True), ["DROP TABLE s.wages; CREATE TABLE s.wages (year int, sum int)"], "sum FROM s.wages"
+    ),
+    "renamed, with the columns of an open parent": Case(
+        f"CREATE TABLE s.open (year int, pay int) PARTITION BY LIST (year); {WAGES}", ABSENT, [RENAME], "* FROM s.staff"
+    ),
     "child with a further column released": Case(
         WAGES, ABSENT, ["CREATE TABLE s.y1 (more int) INHERITS (s.wages)", "ALTER TABLE s.y1 NO INHERIT s.wages"], "* FROM s.y1"
     ),
@@ -68,7 +80,6 @@ OPENINGS = {
     "newest table renamed": Case(WAGES, ABSENT, [RENAME], "* FROM s.staff"),
     "renamed for a successor": Case(WAGES, all_except("wages"), [f"{RENAME}; CREATE TABLE s.wages (id int)"], "* FROM s.staff"),
     "renamed behind a view": Case(WAGES, hide(), [f"{RENAME}; CREATE VIEW s.wages AS TABLE s.staff"], "pay FROM s.staff"),
-    "created beside a misspelled name": Case("SELECT 1", all_except("t", "wagse"), [WAGES], "* FROM s.wages"),
     "column retyped": Case(
         WAGES, hide(), ["ALTER TABLE s.wages RENAME pay TO old; ALTER TABLE s.wages ADD pay text"], "old FROM s.wages"
     ),
@@ -107,6 +118,9 @@ HARMLESS = {
     # The harness makes the server reuse the lowest free OID.
     "new table with a low OID": Case(WAGES, ABSENT, ["CREATE TABLE s.newer ()", "", "DROP TABLE s.t", "CREATE TABLE s.new ()"], "* FROM s.new"),
     "new view of an excepted table": Case(WAGES, all_except("wages"), ["CREATE VIEW s.new AS TABLE s.wages"], "* FROM s.new"),
+    "open table rebuilt beside an unused pattern": Case(
+        WAGES, all_except("*_old"), ["CREATE TABLE s.new (id int PRIMARY KEY)", "DROP TABLE s.t; ALTER TABLE s.new RENAME TO t"], "* FROM s.t"
+    ),
     "new column": Case(WAGES, hide(), ["ALTER TABLE s.wages ADD more int"], "more FROM s.wages"),
     "hidden column dropped": Case(WAGES, hide(if_exists=True), ["ALTER TABLE s.wages DROP pay"], "* FROM s.wages"),
     "open table renamed": Case(WAGES, hide(), ["ALTER TABLE s.t RENAME TO renamed"], "* FROM s.renamed"),
@@ -136,8 +150,6 @@ def migrate(db: Database, admin: dict[str, Any], case: Case, *, is_listed: bool)
         manifest.update(
             schemas=[{"name": "s"}], roles=[{"name": "ann", "login": True}], ignore_roles=["ben", "editors"]
         )
-    if "wagse" in str(case.grants):
-        db.sql("GRANT SELECT ON s.u TO ann")  # A first apply refuses a missing name.
     for statements in ("", *case.migrations):
         if statements:
             as_owner(db, statements)
@@ -192,6 +204,13 @@ def test_further_pattern_is_a_first_apply(db: Database, admin: dict[str, Any]) -
     grants = [select_entry("ann", "u*"), select_entry("ann", "x", state="absent", if_exists=True)]
     db.converge({"grants": grants}, **admin)
     db.converge({"grants": [*grants, select_entry("ann", "t*")]}, **admin)
+
+
+def test_table_that_gets_its_owner_later_is_new(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"grants": all_except("tmp_*")}, **admin)
+    db.sql("CREATE TABLE s.new (id int)")
+    db.sql("ALTER TABLE s.new OWNER TO owner")
+    assert db.converge({"grants": all_except("tmp_*")}, **admin).changed
 
 
 def test_table_of_a_new_creator_is_new(db: Database) -> None:

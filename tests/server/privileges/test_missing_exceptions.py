@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from tests.support.closing import find_guards
 from tests.support.harness import Database, Result, paste
 from tests.support.other_databases import Others
 from tests.support.state_store import (
@@ -51,17 +50,13 @@ def list_affected(result: Result) -> list[list[str]]:
     return [each["objects"] for each in result.find_findings("object_missing")]
 
 
-def list_guarded(db: Database, manifest: dict[str, Any], **admin: Any) -> list[list[str]]:
-    """Return the objects of each guard, which judges the gains of a role that has some objects already."""
-    return [each["objects"] for each in find_guards(db, manifest, admin)]
-
-
 @pytest.mark.smoke
 @pytest.mark.parametrize("keys", [{}, {"future": True}, {"columns": "id"}, {"until": SOON}], ids=str)
 def test_renamed_table_stays_closed(db: Database, admin: dict[str, Any], keys: dict[str, Any]) -> None:
     db.converge({"grants": [all_except("u", **keys)]}, **admin)
     db.sql(RENAME)
-    assert list_guarded(db, {"grants": [all_except("u", **keys)]}, **admin) == [["s.renamed"]]
+    result = db.fails({"grants": [all_except("u", **keys)]}, "object_missing", "grants[0]", '"u"', **admin)
+    assert list_affected(result) == [["s.renamed"]]
     db.changes_nothing({"grants": [all_except("renamed", **keys)]}, **admin)
     assert can_select(db, "s.t") and not can_select(db, "s.renamed")
 
@@ -71,14 +66,14 @@ def test_expired_grantee_does_not_hide_the_rename(db: Database, admin: dict[str,
     manifest = {"roles": [{"name": "ann", "login": True, "until": PAST}], "grants": [all_except("u", role=roles)]}
     assert db.reconcile(manifest, approve=True, **admin).changed
     db.sql(RENAME)
-    assert list_guarded(db, manifest, **admin) == [["s.renamed"]]
+    assert list_affected(db.fails(manifest, "object_missing", **admin)) == [["s.renamed"]]
 
 
 def test_renamed_view_stays_closed_under_the_type_table(db: Database, admin: dict[str, Any]) -> None:
     db.sql("SET ROLE owner; CREATE VIEW s.v AS SELECT 1; RESET ROLE")
     db.converge({"grants": [all_except("v")]}, **admin)
     db.sql("ALTER VIEW s.v RENAME TO renamed")
-    assert list_guarded(db, {"grants": [all_except("v")]}, **admin) == [["s.renamed"]]
+    assert list_affected(db.fails({"grants": [all_except("v")]}, "object_missing", **admin)) == [["s.renamed"]]
 
 
 @pytest.mark.parametrize("order", [1, -1])
@@ -110,13 +105,14 @@ def test_both_names_keep_a_table_closed_during_a_staged_rename(
 
     assert apply("cards").changed
     sessions[1].execute("ALTER TABLE s.cards RENAME TO wallets")
-    assert "s.wallets, which may have been closed" in apply("cards").text
+    assert "list both names" in apply("cards").text
     assert not apply("cards", "wallets").failed and list_readable() == ["items", "items"]
 
-    # Each database lacks one of the names, but a new table was never renamed.
+    # Each database lacks one of the names, so a new table needs the hint's next step.
     for session in sessions:
         session.execute("CREATE TABLE s.new (); ALTER TABLE s.new OWNER TO old")
-    assert not apply("cards", "wallets").failed and list_readable() == ["items", "new"] * 2
+    assert "as a pattern" in apply("cards", "wallets").text
+    assert not apply("cards*", "wallets*").failed and list_readable() == ["items", "new"] * 2
 
     sessions[0].execute("ALTER TABLE s.cards RENAME TO wallets")
     assert not apply("wallets").changed and list_readable() == ["items", "new"] * 2
@@ -134,7 +130,9 @@ def test_each_misspelled_name_is_reported(db: Database, admin: dict[str, Any]) -
 )
 def test_renamed_table_keeps_its_privileges(db: Database, admin: dict[str, Any], keys: dict[str, Any]) -> None:
     db.sql("GRANT SELECT ON s.u TO ann, ben WITH GRANT OPTION")
-    manifest = {"grants": [all_except("u", **keys)]}
+    # Without the override, except would take the table from a role that its entry grants the others to.
+    override = {"name": keys.get("role", "ben"), "login": True, "privilege_reconciliation": "additive"}
+    manifest = {"roles": [override], "grants": [all_except("u", **keys)]}
     db.converge(manifest, **admin)
     db.sql(RENAME)
     assert list_affected(db.fails(manifest, "object_missing", **admin)) == [["s.renamed"]]
@@ -156,13 +154,13 @@ def test_rule_covers_other_types(db: Database, kind: str, privilege: str, create
     db.fails({"grants": [entry]}, "object_missing", "secrte", "s.secret")
 
 
-def test_dropped_table_is_only_a_warning(db: Database, admin: dict[str, Any]) -> None:
+def test_dropped_table_is_a_warning_until_another_is_created(db: Database, admin: dict[str, Any]) -> None:
     manifest = {"grants": [all_except("u")]}
     db.converge(manifest, **admin)
     db.sql("DROP TABLE s.u")
     assert [each["objects"] for each in db.changes_nothing(manifest, **admin).find_findings("no_match")] == [["u"]]
     db.sql("SET ROLE owner; CREATE TABLE s.new (id int); RESET ROLE")
-    assert db.converge(manifest, **admin).find_findings("no_match") and can_select(db, "s.new")
+    assert list_affected(db.fails(manifest, "object_missing", **admin)) == [["s.new"]]
 
 
 def test_other_changes_are_not_the_entrys_own(db: Database, admin: dict[str, Any]) -> None:
@@ -199,7 +197,7 @@ def test_renamed_parent_keeps_its_partitions_closed(db: Database) -> None:
     db.sql("CREATE TABLE s.part PARTITION OF x.u DEFAULT; CREATE TABLE s.t ()")
     db.converge({"grants": [all_except("u")]})
     db.sql("ALTER TABLE x.u RENAME TO renamed")
-    assert list_guarded(db, {"grants": [all_except("u")]}) == [["s.part"]]
+    assert list_affected(db.fails({"grants": [all_except("u")]}, "object_missing")) == [["s.part"]]
 
 
 def test_profile_is_checked_in_each_schema_that_lists_it(db: Database) -> None:
@@ -211,12 +209,12 @@ def test_profile_is_checked_in_each_schema_that_lists_it(db: Database) -> None:
     assert list_affected(db.fails(manifest, "object_missing", "s_reader")) == [["s.renamed"]]
 
 
-def test_rename_stops_the_task_of_a_cluster(db: Database, admin: dict[str, Any]) -> None:
+def test_database_of_a_cluster_is_left_out(db: Database, admin: dict[str, Any]) -> None:
     options = {"databases": {db.name: {"grants": [all_except("u")]}, "postgres": {}}, **admin}
     assert db.reconcile({}, **options).changed
     db.sql(RENAME)
     plan = db.reconcile({"roles": [{"name": "team"}]}, check=True, **options)
-    assert plan.stopped_by_guard and "s.renamed" in "".join(plan.warnings), plan
+    assert plan.find_findings("database_unplanned") and "s.renamed" in "".join(plan.warnings), plan
     assert db.reconcile({"roles": [{"name": "team"}]}, **options).failed
     assert not can_select(db, "s.renamed")
 
@@ -227,7 +225,7 @@ def test_export_with_wildcards_is_protected(db: Database, tmp_path: Path) -> Non
     db.sql("CREATE TABLE s.u ()")
     manifest = db.export(tmp_path, wildcards=True)["manifest"]
     db.sql(RENAME)
-    assert list_guarded(db, manifest) == [["s.renamed"]]
+    assert list_affected(db.fails(manifest, "object_missing")) == [["s.renamed"]]
 
 
 @pytest.mark.parametrize("check", [True, False])
@@ -235,16 +233,14 @@ def test_export_with_wildcards_is_protected(db: Database, tmp_path: Path) -> Non
 def test_no_script_makes_the_change(db: Database, tmp_path: Path, keys: dict[str, Any], check: bool) -> None:
     """The admin login cannot change a superuser's tables, so it would otherwise hand the statements over."""
     db.sql("CREATE ROLE ben; CREATE ROLE ann; CREATE ROLE editors; CREATE SCHEMA s CREATE TABLE renamed ()")
-    db.sql("CREATE TABLE s.t (); GRANT SELECT ON s.renamed TO ann; GRANT SELECT ON s.t TO editors")
-    if keys:
-        db.sql("GRANT SELECT ON s.t TO ben")
+    db.sql("CREATE TABLE s.t (); GRANT SELECT ON s.renamed TO ann; GRANT SELECT ON s.t TO ben, editors")
     db.sql("GRANT USAGE ON SCHEMA s TO ann, ben, editors; GRANT DELETE ON s.t TO ben")
     declared = [grant("ben", "SELECT", "s", "t"), grant("editors", "SELECT", "s", "t")]
     entries = [all_except("u", **keys), *declared, *([] if keys else [grant("ann", "SELECT", "s", "renamed")])]
     before = db.acl("s.renamed")
     manifest = {"schemas": [{"name": "s"}], "grants": entries}
     result = db.reconcile(manifest, check=check, output_dir=str(tmp_path), **db.create_admin("ann", "ben", "editors"))
-    assert list_affected(result) == [["s.renamed"] if keys else ["s.renamed", "s.t"]], result
+    assert list_affected(result) == [["s.renamed"]], result
     assert [statement for statement in result.get("planned_sql", ()) if "renamed" in statement] == []
     if "suggested_sql" in result:
         paste(db, result)

@@ -47,6 +47,10 @@ _HISTORIES = f"""{_FORMER_NAMES}, names AS (
     SELECT relation, array_agg(name::text) AS names FROM former WHERE name IS NOT NULL GROUP BY relation
 )
 SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p', c.relhassubclass, NOT t.xmin = d.xmin,
+       NOT t.xmin = d.xmin AND NOT EXISTS (
+           SELECT FROM pg_shdepend AS o JOIN pg_database AS b ON b.oid = o.dbid AND b.datname = current_database()
+           WHERE o.classid = 'pg_class'::regclass AND o.objid = c.oid AND o.deptype = 'o' AND o.xmin = t.xmin
+       ),
        (SELECT NOT xmin = d.xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum = 1) IS NOT FALSE,
        CASE WHEN {_SINCE_CREATION} <= (SELECT age(relfrozenxid) FROM pg_class WHERE oid = 'pg_depend'::regclass)
             THEN {_SINCE_CREATION} END,

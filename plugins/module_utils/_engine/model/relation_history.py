@@ -22,6 +22,7 @@ class RelationHistory(NamedTuple):
         is_partitioned: Whether it is a partitioned table.
         has_children: Whether it has, or recently had, partitions or inheritance children.
         was_altered: Whether it was renamed, moved or given another owner after the transaction that created it.
+        was_renamed: Whether the last such change was not one of its owner.
         may_be_detached: Whether its first column was changed since then, as all are when it leaves a parent.
         since_creation: The number of transactions since that one, or None if it is too old to tell.
         since_change: The number of transactions since its last change, such as a GRANT.
@@ -33,6 +34,7 @@ class RelationHistory(NamedTuple):
     is_partitioned: bool
     has_children: bool
     was_altered: bool
+    was_renamed: bool
     may_be_detached: bool
     since_creation: int | None
     since_change: int

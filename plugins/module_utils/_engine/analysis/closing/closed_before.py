@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
-from difflib import get_close_matches
 from functools import cached_property, partial
 from typing import NamedTuple
 
@@ -99,15 +98,20 @@ class _Signs:
             listed = {column for entry in granting for column in entry.columns}
             return self._examine_columns(member, hiding, listed) if hiding or not is_named else None
 
+        if missing := self._list_missing_columns(member, [each for each in closing if each.name == member.item.name]):
+            return _Suspicion(f'the hidden column "{missing[0]}" is missing')
+
         references = [oid for oid in (self._find_newest(entry, member) for entry in granting) if oid is not None]
         if is_named or not references or self._repeats(member, self._replaced):
             return None
-        if suspicion := self._compare_with_closed(member):
-            return suspicion
-        suspicion = self._examine_names(member, closing)
-        if suspicion is None and self._is_older(member, max(references)):
-            suspicion = _Suspicion("it is older than an object that the role has through the same pattern")
-        return None if suspicion is None or self._repeats(member, self._partitioned) else suspicion
+        suspicion = self._compare_with_closed(member) or self._examine_names(member, closing)
+        if (
+            suspicion is None
+            and self._is_older(member, max(references))
+            and not self._repeats(member, self._partitioned)
+        ):
+            return _Suspicion("it is older than an object that the role has through the same pattern")
+        return suspicion
 
     # ---- a table of which the role has some columns
 
@@ -115,13 +119,7 @@ class _Signs:
         standing, numbers = self._standing, self._histories[member.item.oid].columns
         opened = [name for name in self._list_columns(member, standing.gained) if name not in listed]
         opened = [name for name in opened if name not in standing.held[member]]
-        hidden = {column for columns in standing.closed.values() for column in columns}
-        missing = [
-            column
-            for entry in hiding
-            for column in entry.columns
-            if column not in numbers and (not is_pattern(entry.name) or column not in hidden)
-        ]
+        missing = self._list_missing_columns(member, hiding)
         if None in standing.gained[member]:
             reason = "the role has only the table's other columns"
         elif missing:
@@ -132,6 +130,15 @@ class _Signs:
             opened = [name for name in opened if numbers[name] < newest]
             reason = "it is older than a column that is granted or hidden"
         return _Suspicion(reason, tuple(opened)) if opened else None
+
+    def _list_missing_columns(self, member: Member, entries: Sequence[GrantEntry]) -> list[str]:
+        """Return the columns that some entries hide, and that neither this relation nor a pattern's others have."""
+        hiding = [(entry, column) for entry in entries if entry.is_absent for column in entry.columns]
+        hidden = {column for columns in self._standing.closed.values() for column in columns} if hiding else set()
+        missing = [
+            (entry, column) for entry, column in hiding if column not in self._histories[member.item.oid].columns
+        ]
+        return [column for entry, column in missing if not is_pattern(entry.name) or column not in hidden]
 
     def _list_columns(self, member: Member, parts: Mapping[Member, Set[str | None]]) -> list[str]:
         """Return the columns of a relation that some parts include, from the oldest to the newest."""
@@ -168,12 +175,7 @@ class _Signs:
         """Return the sign of a detached partition, a former child or a copy of a closed table."""
         standing = self._standing
         for table in self._list_tables(standing.closed) if member.kind == "table" else ():
-            shape, original = self._histories[member.item.oid].shape, self._histories[table.item.oid]
-            # One column proves nothing, and a child can have further ones.
-            is_telling = len(original.shape) > 1
-            is_copy = shape == original.shape and (is_telling or original.is_partitioned or original.has_children)
-            is_child = shape > original.shape and is_telling and original.has_children and not original.is_partitioned
-            if table == member or not (is_copy or is_child):
+            if table == member or not self._is_derived(member, table):
                 continue
             hidden = standing.closed[table] - {None}
             gained = self._list_columns(member, standing.gained)
@@ -182,6 +184,19 @@ class _Signs:
                 reason = f"it has the columns of {standing.schema}.{table.item.name}"
                 return _Suspicion(reason, tuple(opened) if hidden or held else ())
         return None
+
+    def _is_derived(self, member: Member, table: Member) -> bool:
+        """Return whether a table has the columns of another, or half of them and a further sign of coming from it."""
+        history, original = self._histories[member.item.oid], self._histories[table.item.oid]
+        is_parent = original.is_partitioned or original.has_children
+        if history.shape == original.shape:
+            return is_parent or len(original.shape) > 1  # One column proves nothing.
+        shared, both = (
+            history.columns.keys() & original.columns.keys(),
+            history.columns.keys() | original.columns.keys(),
+        )
+        is_related = table.item.name in member.item.name or (is_parent and history.may_be_detached)
+        return is_related and len(shared) > 1 and 2 * len(shared) >= len(both)
 
     # ---- an object that had another name
 
@@ -198,20 +213,22 @@ class _Signs:
                 if matches_name(entry, name) if entry.is_absent else matches_any(name, entry.excepted):
                     return _Suspicion(f'it seems to have been created as "{name}"', columns)
             for name in [get_plain_name(entry)] if entry.is_absent else entry.excepted:
-                if self._may_have_lost(member, name, is_required=not entry.if_exists):
+                if self._may_have_lost(member, entry, name):
                     return _Suspicion(f'it may have been renamed from "{name}"', columns)
         return None
 
-    def _may_have_lost(self, member: Member, name: str, *, is_required: bool) -> bool:
-        """Return whether a closed name or pattern has lost its object, and that could be this one."""
+    def _may_have_lost(self, member: Member, entry: GrantEntry, name: str) -> bool:
+        """Return whether a name or pattern that an entry closes has lost its object, and that could be this one."""
         history = self._histories.get(member.item.oid)
-        if history is not None and history.was_altered:
-            oldest = self._find_oldest(name)
-            return oldest is None or oldest > member.item.oid
-        # Only a relation shows whether it was renamed, and a child does not show that of its parent.
-        is_misspelled = is_required and bool(get_close_matches(name, [member.item.name]))
-        is_candidate = history is None or self._is_child(member) or is_misspelled
-        return is_candidate and not is_pattern(name) and self._find_oldest(name) is None
+        if history is None:
+            # Only a relation shows whether it was renamed.
+            is_certain = entry.is_absent and not (entry.from_schema_pattern or is_pattern(name))
+            return is_certain and self._find_oldest(name) is None
+        # A pattern can be a precaution that never matched, so the name of a key outweighs it.
+        if not history.was_renamed or (is_pattern(name) and history.original_names - {member.item.name}):
+            return False
+        oldest = self._find_oldest(name)
+        return oldest is None or oldest > member.item.oid
 
     def _find_oldest(self, name: str) -> int | None:
         if name not in self._oldest:
@@ -219,13 +236,13 @@ class _Signs:
             self._oldest[name] = min(oids, default=None)
         return self._oldest[name]
 
-    # ---- an object that is older than another one
+    # ---- a relation that is older than another one
 
     def _is_older(self, member: Member, other: int) -> bool:
-        """Return whether an object predates another, unless it is a relation that was never renamed or detached."""
+        """Return whether a relation predates another, and may have been renamed or detached since."""
         history = self._histories.get(member.item.oid)
         if history is None or other not in self._histories:
-            return member.item.oid < other
+            return False
         # After an OID wraparound, a relation with a lower one can have been created after the other's last GRANT.
         is_recent = history.since_creation is not None and history.since_creation < self._histories[other].since_change
         has_moved = history.was_altered or history.may_be_detached or self._is_child(member)

@@ -120,6 +120,8 @@ class ObjectOpenings:
                 role, holder, after.owner, is_listed=is_listed and bool(holder & on_table)
             )
             status = self._judge_absent(objects, grantee, wanted, privilege, holder)
+            if status is Status.GUARDED:
+                hint = f"If the role should have it through the group, approve the plan as check mode shows. {hint}"
             self._add(objects, privilege, Opening(source, ABSENT, status, role, holder, reason, hint))
 
         if role & self._roles.superusers[AFTER_SET_ROLE]:
@@ -153,7 +155,22 @@ class ObjectOpenings:
         if holder == role or not holder & self._rules.declared or privilege in wanted.withheld or is_hidden:
             return Status.EXISTING
         is_unmanaged = group.extension or find_claims(group, schema, subset, self._scope) is None
-        return Status.GUARDED if is_permitted or is_unmanaged or self._rules.keeps_undeclared(role) else Status.EXISTING
+        if not (is_permitted or is_unmanaged or self._rules.keeps_undeclared(role)):
+            return Status.EXISTING
+        return (
+            Status.ACCEPTED if self._replaces_all_grants(objects, role, wanted, privilege, holder) else Status.GUARDED
+        )
+
+    def _replaces_all_grants(
+        self, objects: _Objects, role: RoleSet, wanted: DesiredPrivileges, privilege: str, holder: RoleSet
+    ) -> bool:
+        """Return whether entries for "*" leave a role the access that a group already gives it on similar objects."""
+        before = self._sides.before
+        entries = [self._closing[each] for each in wanted.list_sources([privilege]) if each in self._closing]
+        if any(entry.name != "*" for entry in entries) or not role & before.roles.find_members(holder):
+            return False
+        keys = [objects.before.key._replace(kind=kind, column=None) for entry in entries for kind in entry.kinds]
+        return any(holder & group.holders.get(privilege, 0) for key in keys for group in before.objects.get(key, ()))
 
     def _cancels(self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str) -> bool:
         """Return whether an entry cancels a USAGE that another one implies, or would imply if its objects existed."""

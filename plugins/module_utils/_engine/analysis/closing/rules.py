@@ -106,7 +106,9 @@ class ClosingRules(NamedTuple):
         name = self.after.roles.get_name(holder)
         advice = f'Add an entry for "{name}" with state: absent and the same privileges, objects and columns'
         if from_pattern:
-            advice = f'List the objects under except in the entry with the pattern for "{name}", and set its future'
+            advice = (
+                f'List the objects under except in the entry with the pattern for "{name}", which then needs future'
+            )
         elif holder & self.predefined:
             advice = END_MEMBERSHIP
         elif on_table:

@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.timeout-minutes }}
     container:
-      image: python:3.13-bookworm
+      image: python:3.15-bookworm
       # The SSH tests mount file systems, the fault tests need orphans to be reaped, and the servers' data is in memory.
       options: --privileged --init --shm-size 8g
     steps:

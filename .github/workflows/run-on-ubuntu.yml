@@ -28,7 +28,7 @@ jobs:
           python-version: |
             3.9
             3.12
-            3.13
+            3.15
       - run: make ${{ inputs.make }}
       - name: Print the logs
         if: cancelled()

@@ -8,7 +8,7 @@ variables:
   PGSSLMODE: verify-full
 
 .each-cluster:
-  image: python:3.13
+  image: python:3.15
   parallel:
     matrix:
       - CLUSTER: [staging, production]

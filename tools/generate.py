@@ -257,7 +257,7 @@ def render_object_type_table() -> str:
 
 
 def render_error_code_table() -> str:
-    rows = [[f"`{code}`", meaning, advice] for code, (meaning, advice) in error_codes.ERROR_CODES.items()]
+    rows = [[f"`{code}`", each.meaning, each.advice] for code, each in error_codes.ERROR_CODES.items()]
     return _format_table(["`error_code`", "Meaning", "Action"], rows)
 
 

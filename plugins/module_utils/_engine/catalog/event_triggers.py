@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure
 from ..db.database import Database
 from ..db.queries import Reader, read
@@ -57,7 +58,7 @@ def naming_event_triggers(db: Database) -> Iterator[None]:
         yield
     except Failure as failure:
         triggers: list[EventTrigger] = []
-        unexplained = failure.code in ("insufficient_privilege", "server_error") or is_presumed_conflict(failure)
+        unexplained = has_trait(failure.code, Trait.GENERIC) or is_presumed_conflict(failure)
         if unexplained and failure.statement and not db.connection.closed:
             # A statement for another database begins with a comment.
             command = re.sub(r"\A/\*.*?\*/ ", "", failure.statement)

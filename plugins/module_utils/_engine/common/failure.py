@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Callable
 
+from .error_codes import Trait, has_trait
 from .escaping import escape_invisible
 from .findings import MAX_TEXT_LENGTH, Finding, find_line, join_names, limit_findings, truncate_text
 from .problem_summary import summarize_problems
@@ -25,9 +26,6 @@ MAX_RESULT_SIZE = 500_000
 MAX_PROBLEMS_SIZE = 250_000
 MAX_PLAN_SIZE = 150_000
 MAX_SQL_SIZE = 50_000
-
-#: The codes with which a guard or a limit refuses a plan.
-_REFUSALS = ("unsafe_plan", "plan_too_large")
 
 
 class Failure(Exception):
@@ -173,7 +171,7 @@ class Failure(Exception):
 
         Every run does that whatever its plan, so the message still begins with the cause, and a refusal keeps its code.
         """
-        if self.code in _REFUSALS:
+        if has_trait(self.code, Trait.GUARD):
             return self._copy(sql=sql, note=note)
         return self._after_commit("", [*sql, *self.sql], databases=[*databases, *self.databases], note=note)
 

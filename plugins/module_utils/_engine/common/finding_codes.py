@@ -11,6 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from .error_codes import ERROR_CODES
+
 
 class Consequence(NamedTuple):
     """What a finding means for the checks.
@@ -38,8 +40,8 @@ def _fails_drift(reason: str, resolution: str) -> Consequence:
 
 PASSES = Consequence(fails_pull_request=False, fails_drift=False)
 
-#: There is no default, so a code that is missing here is an error. A check states its reasons in this order.
-CODES: Mapping[str, Consequence] = {
+#: A check states its reasons in this order.
+_WARNINGS: Mapping[str, Consequence] = {
     "apply_would_fail": _fails_both("an apply would fail", 'Follow the hint after "an apply would fail here".'),
     "database_unplanned": _fails_both(
         "a database is left out", "Resolve the errors at the top of the plan, as their hints say."
@@ -182,32 +184,8 @@ CODES: Mapping[str, Consequence] = {
     "unplanned_change": PASSES,
     "verifiers_logged": PASSES,
     "version_untested": PASSES,
-    # Errors. In a result with a plan, apply_would_fail, apply_would_stop or leftover gives the verdict on them.
-    "authentication_failed": PASSES,
-    "concurrent_update": PASSES,
-    "connection_failed": PASSES,
-    "dependent_privileges": PASSES,
-    "drop_blocked": PASSES,
-    "fingerprint_key_missing": PASSES,
-    "insufficient_privilege": PASSES,
-    "internal_error": PASSES,
-    "library_too_old": PASSES,
-    "lock_timeout": PASSES,
-    "manifest_invalid": PASSES,
-    "missing_library": PASSES,
-    "not_approved": PASSES,
-    "not_converged": PASSES,
-    "not_supported": PASSES,
-    "object_missing": PASSES,
-    "outcome_unknown": PASSES,
-    "partially_applied": PASSES,
-    "plan_too_large": PASSES,
-    "read_only_server": PASSES,
-    "self_protection": PASSES,
-    "server_error": PASSES,
-    "state_store_unusable": PASSES,
-    "too_many_locks": PASSES,
-    "unsafe_plan": PASSES,
-    "unsupported_version": PASSES,
-    "wrong_cluster": PASSES,
 }
+
+#: There is no default, so a code that is missing here is a bug. In a result with a plan, apply_would_fail,
+#: apply_would_stop or leftover gives the verdict on an error.
+CODES: Mapping[str, Consequence] = {**_WARNINGS, **{code: PASSES for code in ERROR_CODES if code not in _WARNINGS}}

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from ..common.driver import Connection
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure
 from ..db.queries import fetch
 from ..model.object_id import ObjectId
@@ -44,7 +45,7 @@ def split_failed_batch(
         failure: Why it failed.
         busy: The result of ``read_busy_relations``.
     """
-    if failure.code in ("lock_timeout", "concurrent_update"):
+    if has_trait(failure.code, Trait.CONTENTION):
         return _split_by_lock(batch, busy)
     return _split_by_problem(batch, failure)
 

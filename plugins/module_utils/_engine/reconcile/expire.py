@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ..catalog.inheritance import query_inheritance
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -35,9 +36,6 @@ _SHORT_LOCK_WAIT = 250
 
 #: Seconds between checks for blockers after a failed attempt. A holder can also block with many short transactions.
 _FAST_POLL = 0.01
-
-#: Failures that a smaller transaction cannot avoid.
-_FATAL = ("connection_failed", "outcome_unknown", "read_only_server", "state_store_unusable")
 
 
 def without_approval(options: Options, reconciliation_mode: str) -> Options:
@@ -123,7 +121,7 @@ class ExpiryPass:
         try:
             outcome = reconcile_with_retries(db, store, goal, options)
         except Failure as failure:
-            if failure.code in _FATAL or db.connection.closed:
+            if has_trait(failure.code, Trait.UNAVAILABLE) or db.connection.closed:
                 raise
             return failure
         self.outcomes.append(outcome)

@@ -21,7 +21,8 @@ from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
 from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
 from ..catalog.object_links import read_object_links
-from ..common.findings import INSUFFICIENT_PRIVILEGE, PREREQUISITES, WARNING, Finding, join_names
+from ..common.error_codes import Trait, has_trait
+from ..common.findings import INSUFFICIENT_PRIVILEGE, WARNING, Finding, join_names
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
@@ -70,7 +71,7 @@ def warn_about_future_requests(
         covered: The databases that this transaction's task plans. For a database's part, only that one.
     """
     decision = proposal.decision
-    if any(problem.code not in PREREQUISITES for problem in decision.problems):
+    if not all(has_trait(problem.code, Trait.PREREQUISITE) for problem in decision.problems):
         return []
     memberships = Memberships(decision.after)
     policies = {}

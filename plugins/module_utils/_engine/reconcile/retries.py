@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure, as_failure, internal_failure
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
@@ -24,8 +25,6 @@ from .progress import Progress
 from .validate.verdict import READ_ONLY_SERVER
 
 MAX_ATTEMPTS = 3
-
-_RETRYABLE = ("concurrent_update", "not_converged")
 
 
 def reconcile_with_retries(
@@ -67,7 +66,7 @@ def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: P
         try:
             return reconcile(db, store, goal, options, progress)
         except Failure as failure:
-            if db.connection.closed or failure.code not in _RETRYABLE:
+            if db.connection.closed or not has_trait(failure.code, Trait.RETRYABLE):
                 raise name_read_blockers(failure, db) from None
             failures.append(failure)
     raise _attribute_failure(failures)

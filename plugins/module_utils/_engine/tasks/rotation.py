@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ..common.display_names import pluralize
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure, as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.problem_summary import join_problems
@@ -28,28 +29,11 @@ from ..store.store import Store
 from .database_run import assume_committed
 from .manifest_run import ManifestRun
 
-#: The errors with which the plan of a valid manifest is refused before it runs.
-_REFUSALS = frozenset(
-    {
-        "access_open",
-        "assertion_failed",
-        "dependent_privileges",
-        "drop_blocked",
-        "insufficient_privilege",
-        "not_approved",
-        "not_supported",
-        "object_missing",
-        "plan_too_large",
-        "self_protection",
-        "too_many_locks",
-        "unsafe_plan",
-    }
-)
-
 
 def is_refusal(failure: Failure) -> bool:
     """Return whether a failure only rejects the plan, and says nothing against the manifest or the server."""
-    return failure.sqlstate is None and {failure.code, *(each.code for each in failure.problems)} <= _REFUSALS
+    codes = (failure.code, *(each.code for each in failure.problems))
+    return failure.sqlstate is None and all(has_trait(code, Trait.REFUSAL) for code in codes)
 
 
 class Rotation:

@@ -11,34 +11,17 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from ..common.display_names import quote_name
+from ..common.error_codes import Trait, has_trait
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, collect_steps
 from ..common.problem_summary import join_problems, summarize_problems
 from ..common.redaction import Redactor
 from ..common.remedies import Remedy
 
-#: The errors that a migration, the database's owner or its manifest can cause, and that say nothing against the rest
-#: of the plan. Others do: the cluster part may be what violates an assertion or locks out the admin login.
-_LOCAL_CODES = frozenset(
-    {
-        "authentication_failed",
-        "concurrent_update",
-        "connection_failed",
-        "dependent_privileges",
-        "insufficient_privilege",
-        "lock_timeout",
-        "manifest_invalid",
-        "not_supported",
-        "object_missing",
-        "server_error",
-        "too_many_locks",
-    }
-)
-
 
 def is_local(failure: Failure) -> bool:
     """Return whether the failure of a database's preview leaves the rest of the plan valid."""
-    return {problem.code for problem in failure.as_problems()} <= _LOCAL_CODES
+    return all(has_trait(problem.code, Trait.LOCAL) for problem in failure.as_problems())
 
 
 @dataclass(frozen=True)

@@ -12,8 +12,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
+from ...common.error_codes import Trait, has_trait
 from ...common.failure import Failure
-from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding, truncate_text
+from ...common.findings import Finding, truncate_text
 from ...common.grouping import group_by
 from ...common.privileges import BOOTSTRAP_OID
 from ...db.send import MAX_STATEMENT_LENGTH, is_presumed_conflict
@@ -78,7 +79,7 @@ def explain_refusal(snapshot: Snapshot, statements: Sequence[Statement]) -> Iter
         if failure.sqlstate == _WARNING and failure.code == "concurrent_update":
             # Only a retry can tell an ignored REVOKE from one that another session has made first.
             problem = _report_ignored(statement)
-        elif failure.code in (INSUFFICIENT_PRIVILEGE, "server_error") or is_presumed_conflict(failure):
+        elif has_trait(failure.code, Trait.GENERIC) or is_presumed_conflict(failure):
             problem = _report(statement, f"{failure.message} (in: {_abbreviate(statement)})", failure.code)
             if failure.code == "server_error" and failure.hint:
                 problem = replace(problem, hint=failure.hint)

@@ -28,7 +28,8 @@ from ...catalog.objects import query_objects
 from ...catalog.renamed_tables import query_histories
 from ...catalog.row_sources import query_column_use
 from ...common.driver import Connection
-from ...common.findings import ERROR, INFO, PREREQUISITES, WARNING, sort_findings
+from ...common.error_codes import Trait, has_trait
+from ...common.findings import ERROR, INFO, WARNING, sort_findings
 from ...db.queries import read, read_together
 from ...model.objects import ObjectGroup
 from ...model.options import Options
@@ -43,7 +44,7 @@ from .assessment import Assessment
 def assess_closed_access(connection: Connection, proposal: Proposal, assessment: Assessment, options: Options) -> None:
     """Add the access that contradicts a closing entry, and the ways around restrictions, to an assessment."""
     inspection, decision = proposal.inspection, proposal.decision
-    is_feasible = all(problem.code in PREREQUISITES for problem in decision.problems)
+    is_feasible = all(has_trait(problem.code, Trait.PREREQUISITE) for problem in decision.problems)
     if options.planning.policy.mode == "expired_only" or not is_feasible:
         return
     before = inspection.current or inspection.snapshot

@@ -22,7 +22,6 @@ from ...module_utils._engine.tasks.failures import add_findings, errors_as_failu
 from ...module_utils._engine.tasks.protocol import Output, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
-from .._loading.foreign.advice import adapt_result
 from .._rendering.output_directory import OutputDirectory
 from .._rendering.reports import write_reports
 from .plans import DIGEST, number_name
@@ -106,8 +105,7 @@ class ReconcileController(ControllerTask):
         bugs = []
         for report in output.reports:
             name = self._name_files(report.database, directory)
-            content = adapt_result(report.unpack(), self.formats)
-            written = write_reports(directory.path, name, content, self.invocation.host)
+            written = write_reports(directory.path, name, report.unpack(), self.invocation.host)
             for warning in written.warnings:
                 self._warn_in(result, warning, report.address)
             bugs += written.bugs

@@ -26,7 +26,7 @@ from ...module_utils._engine.tasks.failures import describe_failure, errors_as_f
 from ...module_utils._engine.tasks.protocol import Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import MANIFEST_OPTIONS
 from ...module_utils._engine.validation.options import Options
-from .._loading.foreign.advice import adapt_result
+from .._loading.foreign.advice import add_note_to_result
 from .plans import RunCounter
 
 #: The options that the controller consumes, and that a host never sees.
@@ -132,7 +132,6 @@ class ControllerTask:
             ca_cert = self.arguments.pop(_CA_CERT_ARGUMENT)
             self._inventory_ca_cert = ca_cert if isinstance(ca_cert, str) and ca_cert.isprintable() else ""
         self.params: dict[str, Any] = {}
-        self.formats: set[str] = set()
         self.secrets = Secrets()
         self.secrets.add_all(find_secrets(self.arguments, invocation.environment))
         self.secrets.own = find_login_secrets(self.arguments, invocation.environment)
@@ -149,8 +148,9 @@ class ControllerTask:
         except Failure as failure:
             return self.fail(failure)
         response = self.execute(request, executor)
-        self.formats = {name for policy in request.policies.values() for name in policy.formats.values()}
-        return self.render(replace(response, result=adapt_result(response.result, self.formats)))
+        if any(policy.formats for policy in request.policies.values()):
+            response = replace(response, result=add_note_to_result(response.result))
+        return self.render(response)
 
     def check_params(self) -> list[Finding]:
         """Return the problems in ``params`` that the option spec cannot express."""

@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.advice import adapt_result
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.advice import NOTE
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 
@@ -482,23 +482,4 @@ def test_unsupported_format_is_refused(tmp_path: Path, text: str, key: str) -> N
 
 def test_hint_for_an_unknown_key_says_where_its_advice_belongs(tmp_path: Path) -> None:
     problem = "".join(found(tmp_path, "roles: [{name: app, groups: [readers]}]").values())
-    assert problem.endswith("Write member_of. For member_of, use an inline native manifest instead of a pgroles file.")
-
-
-@pytest.mark.parametrize(
-    ("file_format", "advice", "note"),
-    [
-        ("pgroles", "Declare them, or revoke them with member_of or exclusive.", "For member_of and exclusive, use"),
-        ("pgroles", "Add to default_privileges: {grant: [{role: PUBLIC, state: absent}]}", "For state, use"),
-        ("pgroles", "Accept it with config: unchanged.", "For config: unchanged, use"),
-        ("pgroles", "Set login: true, or set reassign_owned_to.", None),
-        ("pgroles", 'Role "state_reader" cannot read app.member_of.', None),
-        ("pgroles", "  ~ role creators", None),
-        ("operator", "Declare it in roles, or create it first.", "For roles, use a native manifest"),
-        ("operator", "Revoke it with state: absent.", "For state, use a native manifest"),
-    ],
-)
-def test_only_advice_with_a_refused_key_gets_a_note(file_format: str, advice: str, note: str | None) -> None:
-    adapted = adapt_result({"databases": {"shop": {"summary": [advice]}}}, [file_format])
-    (line,) = adapted["databases"]["shop"]["summary"]
-    assert line.startswith(advice) and note in line if note else line == advice
+    assert problem.endswith(f"Write member_of. {NOTE}")

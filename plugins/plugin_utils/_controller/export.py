@@ -15,7 +15,7 @@ from ...module_utils._engine.common.failure import Failure, as_failure
 from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.patterns import is_pattern, matches_any
 from ...module_utils._engine.common.text_checks import is_evaluated
-from ...module_utils._engine.tasks.failures import errors_as_failures
+from ...module_utils._engine.db.errors import errors_as_failures
 from ...module_utils._engine.tasks.protocol import Response
 from ...module_utils._engine.tasks.specs.export import EXPORT_OPTIONS
 from .._rendering.export import write_export

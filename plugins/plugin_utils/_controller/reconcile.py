@@ -16,9 +16,10 @@ from typing import Any
 from ...module_utils._engine.common.failure import Failure
 from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.formatting import describe_value
+from ...module_utils._engine.db.errors import errors_as_failures
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.arguments import read_fingerprint_key
-from ...module_utils._engine.tasks.failures import add_findings, errors_as_failures
+from ...module_utils._engine.tasks.failures import add_findings
 from ...module_utils._engine.tasks.protocol import Output, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies

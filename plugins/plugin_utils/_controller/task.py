@@ -19,10 +19,11 @@ from ...module_utils._engine.common.failure import Failure
 from ...module_utils._engine.common.findings import Finding, ManifestInvalid
 from ...module_utils._engine.common.redaction import Redactor
 from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.db.errors import errors_as_failures
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.argument_secrets import find_login_secrets, find_names, find_secrets
 from ...module_utils._engine.tasks.arguments import read_params, remove_unset
-from ...module_utils._engine.tasks.failures import describe_failure, errors_as_failures
+from ...module_utils._engine.tasks.failures import describe_failure
 from ...module_utils._engine.tasks.protocol import Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import MANIFEST_OPTIONS
 from ...module_utils._engine.validation.options import Options
@@ -112,7 +113,6 @@ class ControllerTask:
         invocation: The task.
         arguments: Its arguments, without unset ones.
         params: The validated value of each option, available from the compile step on.
-        formats: The formats of other tools among the manifests, available in the render step.
         secrets: The secrets in the arguments and the manifests.
         redactor: Masks those secrets.
     """

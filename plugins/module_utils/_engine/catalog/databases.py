@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.escaping import escape_invisible
-from ..common.failure import Failure, as_failure
+from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import Finding, join_names
 from ..common.near_misses import OTHER_OBJECT, ExistingNames
 from ..common.patterns import is_pattern, matches, matches_any
@@ -185,4 +185,6 @@ def check_destination(system_identifier: str, database_oid: int, expected: Ident
     """Raise Failure unless a connection has reached the expected database. A pooler can route a name anywhere."""
     clusters = {system_identifier, expected.system_identifier} - {""}
     if len(clusters) > 1 or database_oid != expected.database_oid:
-        raise Failure("connection_failed", "the connection leads to another cluster or database")
+        raise Failure(
+            "connection_failed", "the connection leads to another cluster or database", cause=Cause.WRONG_DESTINATION
+        )

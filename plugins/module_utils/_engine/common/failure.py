@@ -12,6 +12,7 @@ import json
 import traceback
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from enum import Enum, auto
 from typing import Any, Callable
 
 from .error_codes import Trait, has_trait
@@ -28,12 +29,28 @@ MAX_PLAN_SIZE = 150_000
 MAX_SQL_SIZE = 50_000
 
 
+class Cause(Enum):
+    """Why there is no usable connection. The public error codes do not tell these cases apart."""
+
+    #: The server has refused this login, and will do so again.
+    REJECTED = auto()
+    #: The login has failed in another way, for example at a connection limit, so a later one may succeed.
+    UNREACHABLE = auto()
+    MISSING_DATABASE = auto()
+    #: An open connection has ended.
+    LOST = auto()
+    #: A pooler has routed the connection to another server or database.
+    WRONG_DESTINATION = auto()
+    SIGNAL = auto()
+
+
 class Failure(Exception):
     """The task cannot continue. The methods return modified copies.
 
     Attributes:
         code: The documented error code.
         message: The first line of the error message: a statement of fact. Advice belongs in ``hint``.
+        cause: Why there is no usable connection, or None for any other failure, and once something is committed.
         problems: The individual problems, if the failure has any.
         sqlstate: The server's error code, if it rejected a statement.
         statement: The rejected statement.
@@ -55,6 +72,7 @@ class Failure(Exception):
         code: str,
         message: str,
         *,
+        cause: Cause | None = None,
         problems: Sequence[Finding] = (),
         sqlstate: str | None = None,
         statement: str | None = None,
@@ -73,6 +91,7 @@ class Failure(Exception):
         super().__init__(message)
         self.code = code
         self.message = message
+        self.cause = cause
         self.problems = tuple(problems)
         self.sqlstate = sqlstate
         self.statement = statement
@@ -104,6 +123,11 @@ class Failure(Exception):
         if self.note:
             text += f"\nNote: {self.note}"
         return text
+
+    @property
+    def may_reconnect(self) -> bool:
+        """Whether a new connection may succeed where this one has failed."""
+        return self.cause in (Cause.UNREACHABLE, Cause.LOST)
 
     def _copy(self, **changes: Any) -> Failure:
         attributes = {**vars(self), **changes}
@@ -191,6 +215,7 @@ class Failure(Exception):
     def _after_commit(self, progress: str, sql: Sequence[str], **changes: Any) -> Failure:
         return self._copy(
             code="partially_applied",
+            cause=None,
             message=f"{progress}; {self.message}" if progress else self.message,
             problems=self.problems or [self.to_problem()],
             sql=sql,

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from ..common.driver import Connection, psycopg
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from ..common.findings import Finding
 from .commit_status import TransactionIdentity, read_transaction, read_transaction_status
 from .database import Database
@@ -81,7 +81,7 @@ def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[F
         ]
     if status == "aborted":
         message = "the connection was lost during COMMIT, and the transaction was rolled back"
-        raise Failure("connection_failed", message, hint="Run the task again.")
+        raise Failure("connection_failed", message, cause=Cause.LOST, hint="Run the task again.")
     message = "the connection was lost during COMMIT, and the outcome of the transaction is unknown"
     hint = "Run the task again. If the transaction was committed, the next run has nothing to do."
     raise Failure("outcome_unknown", message, hint=hint)
@@ -131,7 +131,7 @@ def _recover_status(db: Database, transaction: TransactionIdentity) -> str | Non
         except Failure as failure:
             if failure.sqlstate == _ID_IN_THE_FUTURE:
                 return "aborted"
-            if failure.code != "connection_failed":
+            if not failure.may_reconnect:
                 return None
         if time.monotonic() >= deadline:
             return None

@@ -28,7 +28,7 @@ from ..common.secrets import SECRET_PARAMETERS, is_connection_string
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
-from .connection_hints import GRANT_CONNECT, find_hint, join_lines, may_concern_password
+from .connection_hints import GRANT_CONNECT, classify, find_hint, join_lines, may_concern_password
 from .connection_service import connect_with_service, get_parameter
 from .connection_sources import (
     CA_CERT_HINT,
@@ -234,19 +234,22 @@ def connect(
     except (psycopg.Error, ValueError, OverflowError) as exc:
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
-        code, hint = find_hint(message, _get_resolved(exc, "user"))
+        hint = find_hint(message, _get_resolved(exc, "user"))
+        code, cause = classify(message)
         if may_concern_password(hint):
             hint = mask(explain_password(message, parameters, sources["passfile"]) or "") or hint
         if database is not None:
             # The other hints are about the server's address, which has just worked.
-            raise Failure(code, message.rstrip("."), hint=hint if code == "authentication_failed" else None) from None
+            raise Failure(
+                code, message.rstrip("."), cause=cause, hint=hint if code == "authentication_failed" else None
+            ) from None
         if "sslrootcert" in defaults and re.search("SSL|certificate", message):
             hint = CA_CERT_HINT
         message = f"could not connect: {message}"
         problem = Finding(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
         if hint.startswith(GRANT_CONNECT) and problem.object and (login := _get_resolved(exc, "user")):
             problem = replace(problem, hint=Remedy.for_connect(problem.object, login))
-        raise Failure(code, message, problems=[problem], hint=str(problem.hint)) from None
+        raise Failure(code, message, cause=cause, problems=[problem], hint=str(problem.hint)) from None
     version = connection.info.server_version // 10000
     if version < OLDEST_SERVER:
         connection.close()

@@ -11,6 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from ..common.failure import Cause
+
 GRANT_CONNECT = "Have the owner of the database grant CONNECT on it to this login"
 
 _REJECTED = "The server rejected this login. Check login_user and login_db, and read the server's log"
@@ -135,20 +137,22 @@ def join_lines(text: str) -> str:
     return " ".join(sentences)
 
 
-def find_hint(message: str, user: str = "") -> tuple[str, str]:
-    """Return the error code and the hint for a message from libpq. ``user`` is the name of the login."""
+def classify(message: str) -> tuple[str, Cause]:
+    """Return the error code and the cause for a message from libpq."""
+    pattern = next((pattern for pattern, _hint in _HINTS if re.search(pattern, message)), "")
+    if any(word in pattern for word in _REFUSED):
+        return "authentication_failed", Cause.REJECTED
+    return "connection_failed", Cause.MISSING_DATABASE if "no such database" in pattern else Cause.UNREACHABLE
+
+
+def find_hint(message: str, user: str = "") -> str:
+    """Return the hint for a message from libpq. ``user`` is the name of the login."""
     for pattern, template in _HINTS:
-        match = re.search(pattern, message)
-        if match is None:
-            continue
-        code = "connection_failed"
-        if any(word in pattern for word in _REFUSED):
-            code = "authentication_failed"
-        groups = match.groupdict()
-        name = _quote(groups.get("name", ""))
-        hint = template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user))
-        return code, f"{hint}."
-    return "connection_failed", "Check login_host, login_port and login_db, and make sure that the server is running."
+        if match := re.search(pattern, message):
+            groups = match.groupdict()
+            name = _quote(groups.get("name", ""))
+            return template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user)) + "."
+    return "Check login_host, login_port and login_db, and make sure that the server is running."
 
 
 def may_concern_password(hint: str) -> bool:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from ..common.driver import sql
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from ..common.findings import Finding
 from ..model.quoting import compose, to_text
 from .commit import canceled_after
@@ -59,7 +59,7 @@ def create_database(db: Database, statement: str) -> None:
         with canceled_after(connection, settings.statement_timeout):
             send(connection, [statement], on_notice=report)
     except Failure as failure:
-        if failure.code == "connection_failed":
+        if failure.cause is Cause.LOST:
             message = "the connection was lost during CREATE DATABASE, and its outcome is unknown"
             raise Failure("outcome_unknown", message, hint="Run the task again.") from None
         if failure.sqlstate in _ALREADY_CREATED:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from ..common.findings import Finding, truncate_text
 from .batch import Command, get_channel, run_batch
 
@@ -258,7 +258,7 @@ def failure_from_error(
         if exc.diag.message_primary:
             reason = f" ({exc.diag.message_primary})"
         message = f"the connection to the server was lost{reason}, and its transaction was rolled back"
-        return Failure("connection_failed", message, sqlstate=exc.sqlstate, plan=plan)
+        return Failure("connection_failed", message, cause=Cause.LOST, sqlstate=exc.sqlstate, plan=plan)
     code = _CODES.get(exc.sqlstate, "server_error")
     message = exc.diag.message_primary or "the server rejected a statement"
     # An error that a DO block re-raises has empty strings for its missing fields.

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 
 #: A canceled job, Ctrl-C, and a closed terminal.
 _NAMES = ("SIGTERM", "SIGINT", "SIGHUP")
@@ -26,7 +26,9 @@ class Interrupted(KeyboardInterrupt):
     def __init__(self, name: str) -> None:
         super().__init__(name)
         self.failure = Failure(
-            "connection_failed", f"the run was interrupted by {name}, and its transaction was rolled back"
+            "connection_failed",
+            f"the run was interrupted by {name}, and its transaction was rolled back",
+            cause=Cause.SIGNAL,
         )
 
 

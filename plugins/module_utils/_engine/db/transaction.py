@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from ..common.driver import Connection, psycopg
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from ..common.findings import Finding
 from ..model.session_settings import compose_pinned_settings, compose_set_role, compose_timeouts
 from .batch import Opening, get_channel, roll_back, run_batch
@@ -123,7 +123,7 @@ class Transaction:
 
     def _explain(self, failure: Failure) -> Failure:
         session_role = self._settings.session_role
-        if failure.code == "connection_failed":
+        if failure.cause is Cause.LOST:
             return failure.with_hint(_IDLE_TIMEOUT_HINT)
         switching_role = "SET LOCAL ROLE" in (failure.statement or "")
         if failure.code == "insufficient_privilege" and not switching_role:

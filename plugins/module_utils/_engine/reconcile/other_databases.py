@@ -22,7 +22,7 @@ from ..catalog.default_acls import query_default_acls
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
 from ..catalog.owners import read_owned_objects, read_shared_objects, read_subscribed_tables
-from ..common.failure import Failure, as_failure
+from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..db.advisory_lock import acquire_advisory_lock
@@ -197,7 +197,9 @@ def open_transaction_in(db: Database, database: str, *, read_only: bool) -> Iter
     with db.connect_to(database) as other, other.transaction(read_only=read_only):
         (rows,) = fetch(other.connection, [(_IDENTITY, ())])
         if rows[0] != (database, server_start):
-            raise Failure("connection_failed", "the connection leads to another server or database")
+            raise Failure(
+                "connection_failed", "the connection leads to another server or database", cause=Cause.WRONG_DESTINATION
+            )
         yield other
 
 

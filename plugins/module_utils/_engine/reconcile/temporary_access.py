@@ -24,8 +24,8 @@ from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
 from ..common.privileges import SHARED_KINDS
 from ..db.database import Database
-from ..db.each_database import read_in_each
 from ..db.queries import read
+from ..db.visits import read_in_each
 from ..model.changes import AddMember, Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships

@@ -20,8 +20,8 @@ from ..common.failure import Failure
 from ..common.findings import Finding, join_names
 from ..common.privileges import STORE_SCHEMA
 from ..db.database import Database
-from ..db.each_database import read_in_each
 from ..db.queries import Rows, fetch
+from ..db.visits import read_in_each
 from ..model.options import DEFAULT_STATE_DB
 from ..model.records import StoreStatus
 from .schema import REVIEWABLE_TABLES, VERSION_TABLE

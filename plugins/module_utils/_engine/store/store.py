@@ -18,7 +18,7 @@ from typing import Any
 
 from ..catalog.event_triggers import naming_event_triggers
 from ..common.driver import Connection
-from ..common.failure import Failure, as_failure
+from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
@@ -259,7 +259,8 @@ class Store:
                 if failure.code != "outcome_unknown":
                     raise
                 # Whether or not the records were written, the main transaction will not commit.
-                raise Failure("connection_failed", "the connection was lost, so the plan was not applied") from None
+                message = "the connection was lost, so the plan was not applied"
+                raise Failure("connection_failed", message, cause=Cause.LOST) from None
         self._managed.journal.signals.resume()
 
     def confirm(self, write: PendingWrite) -> None:
@@ -306,7 +307,9 @@ class Store:
                         message = (
                             f'could not {action} the state store in database "{self._database}": {failure.message}'
                         )
-                        raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
+                        raise Failure(
+                            failure.code, message, cause=failure.cause, sqlstate=failure.sqlstate, hint=failure.hint
+                        ) from None
                     self.close()
                     db.journal.signals.check()
                     unreachable = self._describe_unreachable(failure)

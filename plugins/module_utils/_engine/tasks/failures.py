@@ -8,44 +8,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
 from ..common.escaping import escape_invisible
-from ..common.failure import Failure, as_failure, internal_failure
+from ..common.failure import Failure
 from ..common.findings import (
     MAX_FINDINGS_SIZE,
     MAX_TEXT_LENGTH,
     Finding,
-    ManifestInvalid,
     format_warnings,
     limit_findings,
     truncate_text,
 )
 from ..common.redaction import Redactor
-from ..db.signals import Interrupted
-
-
-@contextmanager
-def errors_as_failures() -> Iterator[None]:
-    """Convert every exception that the block raises to ``Failure``.
-
-    A bug becomes ``internal_error`` with only its type and location, because a traceback could contain a secret.
-    """
-    try:
-        yield
-    except Failure:
-        raise
-    except Interrupted as interrupted:
-        raise interrupted.failure from None
-    except ManifestInvalid as invalid:
-        raise as_failure(invalid.problems, code=invalid.code) from None
-    except RecursionError:
-        raise as_failure([Finding(message="the task's options are nested too deeply")]) from None
-    except Exception as bug:
-        raise internal_failure(bug, "") from None
 
 
 def describe_failure(failure: Failure, redactor: Redactor) -> dict[str, Any]:

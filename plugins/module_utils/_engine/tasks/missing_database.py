@@ -19,7 +19,7 @@ from typing import Any
 
 from ..catalog.cluster import read_cluster
 from ..common.escaping import escape_invisible
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from ..db.connection import connect, get_address, get_server_address
 from ..db.database import Database
 from ..db.journal import Journal
@@ -88,7 +88,7 @@ def find_missing_database(
         state_db: The first database to ask. It stands in for ``postgres`` on services that have none.
         journal: The task's journal.
     """
-    if failure.code != "connection_failed" or not failure.problems:
+    if failure.cause not in (Cause.MISSING_DATABASE, Cause.UNREACHABLE) or not failure.problems:
         return None
     name = failure.problems[0].object
     if not name:

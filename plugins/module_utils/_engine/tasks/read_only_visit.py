@@ -21,9 +21,9 @@ from ..db.batch import get_channel
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
 from ..db.journal import Journal
+from ..db.visits import Visit, read_databases
 from ..model.server import Identity
 from ..store.store import Store
-from .visits import Visit, read_databases
 
 _Value = TypeVar("_Value")
 
@@ -43,7 +43,13 @@ def visit_read_only(
     Raises:
         Failure: The server is no longer reachable.
     """
-    visits = [Visit(db.journal, store, partial(_connect, db, cluster, each), function) for each in databases]
+
+    def make_visit(database: ListedDatabase) -> Visit[_Value]:
+        shared = store.share()
+        connect = partial(_connect, db, cluster, database, shared)
+        return Visit(db.journal, connect, lambda other: function(other, shared))
+
+    visits = [make_visit(each) for each in databases]
     if get_channel(db.connection).is_pooled and store.probe().exists:
         # A pooler queues what exceeds its limits, so the visits could take every connection and wait for the store.
         results = [result for visit in visits for result in read_databases(db, [visit])]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from ..catalog.databases import list_databases, list_undeclared
 from ..common.display_names import pluralize
 from ..common.escaping import escape_invisible
-from ..common.failure import Failure, as_failure
+from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, Finding, join_names
 from ..db.driver_check import require_psycopg
 from ..model.changes import select_sent_passwords
@@ -155,8 +155,7 @@ class ReconcileTask(WritingTask):
     def _rotate_despite(self, failure: Failure) -> None:
         """After a refused plan, still set the passwords that need no approval. Check mode announces that."""
         first = self.runs[0]
-        lacks_database = self._cluster is not None and self._cluster.lacks_database
-        is_refused = is_refusal(failure) or (lacks_database and failure.code == "connection_failed")
+        is_refused = is_refusal(failure) or failure.cause is Cause.MISSING_DATABASE
         # Once the main transaction is committed, so are the passwords.
         if is_refused and first.identity is not None and first.main is None and get_declared_passwords(first.policy):
             self._rotate(failure.problems)

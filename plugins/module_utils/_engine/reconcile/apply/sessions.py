@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 
 from ...common.driver import Connection
-from ...common.failure import Failure
+from ...common.failure import Cause, Failure
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...db.blockers import watch_blockers
 from ...db.database import Database
@@ -106,7 +106,7 @@ def terminate_after_commit(
                 return _terminate_planned(db, terminations, signaled, committed)
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
-        reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
+        reason = "the connection was lost" if failure.cause is Cause.LOST else failure.message
         db.report(Finding.warning("termination_failed", f"could not terminate the sessions of {names}: {reason}"))
         return []
 

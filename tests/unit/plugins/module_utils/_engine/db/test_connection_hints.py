@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection_hints import (
+    classify,
     find_hint,
     join_lines,
 )
@@ -102,7 +103,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
     ],
 )
 def test_each_cause_has_a_hint(message: str, code: str, words: str) -> None:
-    found, text = find_hint(message, 'O"Neill')
+    found, text = classify(message)[0], find_hint(message, 'O"Neill')
     assert (found, words in text) == (code, True), text
     assert text.endswith(".")
     assert "AWX" not in text

@@ -13,16 +13,17 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Generic, TypeVar
 
+from ..common.driver import Connection
 from ..common.failure import Failure
-from ..db.background import MAX_VISITS, SLOT_DELAY, Background
-from ..db.database import Database
-from ..db.journal import Journal
-from ..db.signals import Interrupted
-from ..store.store import Store
-from .failures import errors_as_failures
+from .background import MAX_VISITS, SLOT_DELAY, Background
+from .database import Database
+from .errors import errors_as_failures
+from .journal import Journal
+from .signals import Interrupted
 
 #: How often the main thread looks for a signal and updates the progress report, in seconds.
 _POLL_INTERVAL = 0.05
@@ -40,8 +41,7 @@ class Visit(Generic[_Value]):
 
     Args:
         journal: The task's journal.
-        store: The state store of the cluster part. The visits share its connection, one at a time.
-        connect: Connects to the database with a journal, and lets a store serve it, like ``DatabaseRun.visit``.
+        connect: Connects to the database with a journal.
         function: Its ``Database`` is closed afterward, and has the visit's journal.
         writes: Whether the function commits. It must not resume signals after its commit.
 
@@ -53,15 +53,13 @@ class Visit(Generic[_Value]):
     def __init__(
         self,
         journal: Journal,
-        store: Store,
-        connect: Callable[[Store, Journal], AbstractContextManager[Database]],
-        function: Callable[[Database, Store], _Value],
+        connect: Callable[[Journal], AbstractContextManager[Database]],
+        function: Callable[[Database], _Value],
         *,
         writes: bool = False,
     ) -> None:
         self.journal = journal.fork()
         self.result: _Value | Failure | None = None
-        self._store = store.share()
         self._connect = connect
         self._function = function
         self._writes = writes
@@ -72,30 +70,28 @@ class Visit(Generic[_Value]):
     def lacks_connection(self) -> bool:
         """Whether it has failed in a way that a connection limit can cause, which libpq does not reveal."""
         # A writing session may have been terminated on purpose.
-        return self._has_failed("connection_failed") and not (self._writes and self._has_begun)
+        return isinstance(self.result, Failure) and self.result.may_reconnect and not (self._writes and self._has_begun)
 
     @property
     def may_succeed_alone(self) -> bool:
         """Whether the others can have made it fail. Verifying the work of event triggers takes a second connection."""
-        return self.result is None or self.lacks_connection or self._has_failed("not_converged")
+        is_unverified = isinstance(self.result, Failure) and self.result.code == "not_converged"
+        return self.result is None or self.lacks_connection or is_unverified
 
     @property
     def is_connected(self) -> bool:
         """Whether the function is running."""
         return self._canceler is not None
 
-    def _has_failed(self, code: str) -> bool:
-        return isinstance(self.result, Failure) and self.result.code == code
-
     def perform(self, on_finished: Callable[[], None]) -> None:
         """Connect, set ``result``, call ``on_finished`` once, and disconnect."""
         self.result = None
         try:
-            with errors_as_failures(), self._connect(self._store, self.journal) as db:
+            with errors_as_failures(), self._connect(self.journal) as db:
                 self._canceler = db.connection.pgconn.get_cancel()
                 try:
                     self.journal.signals.resume()
-                    self.result = self._function(db, self._store)
+                    self.result = self._function(db)
                 finally:
                     self._has_begun = db.has_begun
                     self._canceler = None
@@ -108,13 +104,37 @@ class Visit(Generic[_Value]):
     def _is_interruption(self, failure: Failure) -> bool:
         """Return whether a signal explains the failure. A commit with an unknown outcome has a code of its own."""
         signal = self.journal.signals.failure
-        return signal is not None and (failure.sqlstate == _QUERY_CANCELED or failure.code == signal.code)
+        return signal is not None and (failure.sqlstate == _QUERY_CANCELED or failure.cause is not None)
 
     def cancel(self) -> None:
         """After a signal, cancel the running statement, unless that could be the COMMIT."""
         canceler = self._canceler
         if canceler is not None and not self.journal.signals.are_deferred:
             Background(canceler.cancel)
+
+
+def read_in_each(
+    leader: Database, names: Sequence[str], function: Callable[[Connection], _Value]
+) -> dict[str, _Value | Failure]:
+    """Call a function in a read-only transaction in each database, and return its values or failures in that order.
+
+    Raises:
+        Interrupted: A signal has arrived.
+    """
+
+    def connect(name: str, journal: Journal) -> Database:
+        journal.enter_database(name, "inspect")
+        return replace(leader, journal=journal).connect_to(name)
+
+    def read(db: Database) -> _Value:
+        with db.read_only():
+            return function(db.connection)
+
+    visits = [Visit(leader.journal, partial(connect, name), read) for name in names]
+    try:
+        return dict(zip(names, read_databases(leader, visits)))
+    except Failure as failure:
+        return {name: failure if visit.result is None else visit.result for name, visit in zip(names, visits)}
 
 
 def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_Value | Failure]:

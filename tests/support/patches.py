@@ -21,7 +21,7 @@ from unittest import mock
 
 import psycopg
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions, visits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection as connecting
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import fetch
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output import grant_entries, return_values
@@ -43,9 +43,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks 
     new_database,
     read_only_visit,
     results,
-    visits,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 
 from tests.support import task_program
 
@@ -230,6 +230,10 @@ def execute_before_creation(conninfo: str, statements: str) -> None:
 
 def exit_before_commit(exit_code: int) -> None:
     _replace(commit_plan, "commit", lambda *_args, **_kwargs: os._exit(exit_code))
+
+
+def exit_before_rendering(exit_code: int) -> None:
+    _replace(ReconcileController, "render", lambda *_args: os._exit(exit_code))
 
 
 def gather_visits(count: int) -> None:

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -83,35 +84,38 @@ class ReconcileController(ControllerTask):
         result = response.result
         if self._directory is None or response.output is None:
             return result
-        try:
-            with errors_as_failures():
-                self._write_output(result, response.output, self._directory)
-        except Failure as failure:
-            committed = result["changed"] and not self.invocation.check_mode
-            if not (committed or result.get("failed")):
-                return self.fail(failure)
-            # The result must still report what was applied, or why the task failed in the first place.
+        failures = self._write_output(result, response.output, self._directory)
+        committed = result["changed"] and not self.invocation.check_mode
+        if failures and not (committed or result.get("failed")):
+            return self.fail(failures[0])
+        # The result must still report what was applied, or why the task failed in the first place.
+        for failure in failures:
             self._warn_in(result, failure.message)
         return result
 
-    def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
-        for script in () if self._reports_only else output.scripts:
-            # The name of an undo script is unique already, because it includes the plan digest.
-            if script.undo_checksum is None:
-                directory.write_script(replace(script, database=self._name_files(script.database, directory)))
-            else:
+    def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> list[Failure]:
+        """Write every file that can be written, and return the failures of the others."""
+        failures: list[Failure] = []
+        scripts = () if self._reports_only else output.scripts
+        # The name of an undo script is unique already, because it includes the plan digest.
+        for script in [each for each in scripts if each.undo_checksum is not None]:
+            with _collecting(failures):
                 directory.write_script(script)
-        # The undo script of every plan that may have been committed is now on disk, so any other one is obsolete.
-        directory.discard_provisional(output.scripts)
-        bugs = []
+        if not failures:
+            # The undo script of every plan that may have been committed is now on disk, so any other one is obsolete.
+            with _collecting(failures):
+                directory.discard_provisional(output.scripts)
+        for script in [each for each in scripts if each.undo_checksum is None]:
+            with _collecting(failures):
+                directory.write_script(replace(script, database=self._name_files(script.database, directory)))
         for report in output.reports:
-            name = self._name_files(report.database, directory)
-            written = write_reports(directory.path, name, report.unpack(), self.invocation.host)
-            for warning in written.warnings:
-                self._warn_in(result, warning, report.address)
-            bugs += written.bugs
-        if bugs:
-            raise bugs[0]
+            with _collecting(failures):
+                name = self._name_files(report.database, directory)
+                written = write_reports(directory.path, name, report.unpack(), self.invocation.host)
+                for warning in written.warnings:
+                    self._warn_in(result, warning, report.address)
+                failures += written.bugs
+        return failures
 
     def _name_files(self, database: str, directory: OutputDirectory) -> str:
         """Return the name of a database's files, with a number if another server's database has the same name."""
@@ -121,3 +125,13 @@ class ReconcileController(ControllerTask):
     def _warn_in(self, result: dict[str, Any], text: str, address: str | None = None) -> None:
         finding = replace(Finding.warning("file_error", text), address=address)
         add_findings(result, [finding], self.redactor, self.invocation.label)
+
+
+@contextmanager
+def _collecting(failures: list[Failure]) -> Iterator[None]:
+    """Add the block's error to the list instead of raising it."""
+    try:
+        with errors_as_failures():
+            yield
+    except Failure as failure:
+        failures.append(failure)

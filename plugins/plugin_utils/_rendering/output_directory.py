@@ -63,14 +63,24 @@ class OutputDirectory:
             Failure: The file could not be written.
         """
         path = self._get_path(script)
-        write("output_dir", path, script.text)
-        if script.undo_checksum is None or script.status == UNCONFIRMED:
-            return
+        # A full disk must not fail a script that is there already.
+        if not (script.status == APPLIED and os.path.isfile(path)):
+            write("output_dir", path, script.text)
+        if script.undo_checksum is not None and script.status != UNCONFIRMED:
+            self._remove_superseded(script)
+
+    def confirm(self, script: Script) -> None:
+        """Rename the file from ``saving``. If that fails, ``write_script`` tries again, and reports why."""
+        with suppress(OSError):
+            os.rename(self._get_path(replace(script, status=UNCONFIRMED)), self._get_path(script))
+            self._remove_superseded(script)
+
+    def _remove_superseded(self, script: Script) -> None:
         prefix = os.path.join(self.path, escape_file_name(script.database))
         superseded = glob.glob(glob.escape(prefix) + replace(script, time="*", status=PLANNED).suffix)
         if script.status == APPLIED:
             superseded.append(prefix + replace(script, status=UNCONFIRMED).suffix)
-        _remove_files(set(superseded) - {path})
+        _remove_files(set(superseded) - {self._get_path(script)})
 
     @contextmanager
     def saving(self, script: Script) -> Iterator[None]:

@@ -57,6 +57,12 @@ def test_script_is_on_disk_before_the_commit(table: Database, output: OutputFile
     assert "app" not in table.roles()
 
 
+def test_script_is_confirmed_although_no_result_is_rendered(table: Database, output: OutputFiles) -> None:
+    patch = partial(patches.exit_before_rendering, 9)
+    assert table.run_module(READER, patch=patch, output_dir=output.output_dir, local=True) == ("", "", 9)
+    assert output.undo.name.endswith("-applied.sql") and "app" in table.roles()
+
+
 def test_run_without_changes_needs_no_second_call(table: Database, output: OutputFiles) -> None:
     assert apply_with_interference(table, output, READER).apply_calls == 1
     result = apply_with_interference(table, output, READER)

@@ -78,6 +78,18 @@ def test_databases_are_applied_concurrently_and_reported_in_order(tenants: Tenan
     assert list(result.databases) == tenants.select(CAN_READ) == tenants.names
 
 
+def test_unwritable_file_does_not_prevent_the_others(tenants: Tenants, tmp_path: Path) -> None:
+    tenants.run(READER, check=True, output_dir=str(tmp_path))
+    (directory,) = tmp_path.iterdir()
+    for path in directory.iterdir():
+        path.unlink()
+    (directory / "@cluster.sql").mkdir()
+    result = tenants.run(READER, output_dir=str(tmp_path))
+    assert result.changed and any("@cluster.sql" in warning for warning in result.warnings)
+    assert len(list(directory.glob("*-applied.sql"))) == 4 and not list(directory.glob("*-unconfirmed.sql"))
+    assert (directory / "t_c.sql").is_file() and list(directory.glob("t_c*.html"))
+
+
 def test_signal_waits_for_a_commit_and_rolls_back_the_rest(tenants: Tenants, tmp_path: Path) -> None:
     db = tenants.db
     hold_up(tenants, "t_a")

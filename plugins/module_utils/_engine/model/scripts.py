@@ -59,6 +59,9 @@ class UndoLog(Protocol):
             Failure: The script could not be saved, so the plan must not be committed.
         """
 
+    def confirm(self, script: Script) -> None:
+        """Mark a saved script as applied on disk, if possible. A canceled job has no later step that would."""
+
 
 class SavedUndoScripts:
     """The undo log of a module on a managed host, which cannot reach the controller's disk.
@@ -86,3 +89,6 @@ class SavedUndoScripts:
             message = f'database "{script.database}" changed after its undo script was saved'
             raise Failure("concurrent_update", message, hint="Run the task again.")
         yield
+
+    def confirm(self, script: Script) -> None:
+        """Do nothing. The controller confirms the scripts of the module's response."""

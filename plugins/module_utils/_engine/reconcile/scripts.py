@@ -74,6 +74,7 @@ def confirm_undo_script(db: Database, outcome: Outcome, options: Options) -> Non
     """Mark the script from ``saving_undo_script`` as belonging to a plan that has just been committed."""
     if options.report and _has_undo_script(outcome, options):
         db.journal.scripts[-1] = replace(db.journal.scripts[-1], status=APPLIED)
+        db.journal.undo_log.confirm(db.journal.scripts[-1])
 
 
 def _has_undo_script(outcome: Outcome, options: Options) -> bool:

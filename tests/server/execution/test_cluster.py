@@ -598,9 +598,7 @@ def test_connection_limit_does_not_change_the_plan(db: Database) -> None:
     db.sql("ALTER ROLE adm CONNECTION LIMIT 3")
     wait_until(lambda: db.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'adm'") == 0)
     limited = tenants.run(READER, databases, check=True)
-    # The search for another store, before the first one is created, needs a further connection.
-    findings = [each for each in limited.findings if each["code"] != "state_store_unchecked"]
-    assert (limited.summary, findings) == (expected.summary, expected.findings)
+    assert (limited.summary, limited.findings) == (expected.summary, expected.findings)
 
 
 def test_first_database_that_needs_the_store_creates_it(tenants: Tenants, tmp_path: Path) -> None:

@@ -62,6 +62,33 @@ def test_connection_limit_does_not_shorten_the_search(db: Database, others: Othe
     assert result.changed and "state_store_unchecked" not in [each["code"] for each in result.findings], result
 
 
+def test_store_is_found_before_any_commit_at_a_connection_limit(db: Database, others: Others) -> None:
+    admin = create_shop(db, db.create_admin)
+    state_db = others("_state").info.dbname
+    db.sql(f"GRANT CREATE ON DATABASE {state_db} TO PUBLIC")
+    assert db.reconcile({"roles": [{"name": "guest", "until": SOON}]}, state_db=state_db, **admin).changed
+    db.sql("ALTER ROLE adm CONNECTION LIMIT 3")
+    databases = {db.name: declare("privilege", SOON)}
+    refused = db.fails({"roles": [{"name": "intern"}]}, "state_store_unusable", state_db, databases=databases, **admin)
+    assert "intern" not in db.roles() and "drop" not in refused.msg.lower()
+
+
+def test_search_that_cannot_look_fails(db: Database, others: Others) -> None:
+    admin = create_shop(db, db.create_admin)
+    busy = others("_busy").info.dbname
+    db.sql(f"ALTER DATABASE {busy} CONNECTION LIMIT 1")
+    db.fails(
+        declare("privilege", SOON),
+        "state_store_unusable",
+        f"could not look for a state store in database {busy}",
+        **admin,
+    )
+    db.fails({}, "state_store_unusable", busy, reconciliation_mode="expired_only", **admin)
+    assert db.run_export(**admin).error_code == "state_store_unusable"
+    db.sql(f"ALTER DATABASE {busy} CONNECTION LIMIT 0")
+    assert db.reconcile(declare("privilege", SOON), **admin).changed and has(db, "privilege")
+
+
 def test_export_needs_to_read_the_store(db: Database) -> None:
     create_shop(db, lambda *_roles: {})
     db.reconcile(declare("privilege", SOON))

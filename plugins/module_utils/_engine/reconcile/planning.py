@@ -90,11 +90,9 @@ def plan_changes(
     decision = check_verifier_logging(decision, planning.passwords)
 
     warnings = _warn_about_superuser_code(db, inspection, decision)
-    if select(decision.plan.state_changes, CreateStore):
-        others = store.find_elsewhere(inspection.records.status)
-        if problems := others.list_problems():
-            raise as_failure(problems)
-        warnings += others.list_warnings()
+    # A task with several parts searches once, after all of its previews.
+    if options.part is None and select(decision.plan.state_changes, CreateStore):
+        warnings += store.check_creation(inspection.records.status)
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
     warnings += warn_about_initial_privileges(db, snapshot, decision.desired, plan.changes)

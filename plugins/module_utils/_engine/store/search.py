@@ -11,13 +11,13 @@ Only catalogs are read.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ..catalog.databases import list_connectable, list_databases, list_searchable, read_service
+from ..catalog.databases import can_connect, list_connectable, list_databases, list_searchable, read_service
 from ..common.driver import Connection
-from ..common.failure import Failure
-from ..common.findings import Finding, join_names
+from ..common.failure import Cause, Failure
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.privileges import STORE_SCHEMA
 from ..db.database import Database
 from ..db.queries import Rows, fetch
@@ -92,6 +92,9 @@ class OtherStores:
         found: The databases that appear to have a store.
         genuine: Those among them in which an administrator owns it. Any database's owner can create a look-alike.
         skipped: The databases that refuse the login.
+
+    Raises:
+        Failure: No store was found, and a database could not be searched although it may accept the login.
     """
 
     def __init__(self, db: Database, status: StoreStatus) -> None:
@@ -102,13 +105,20 @@ class OtherStores:
         connectable = list_connectable(db.connection)
         names = [name for name in list_searchable(db.connection) if name != status.database or not status.reachable]
         owners = _read_owners(db, [name for name in names if name in connectable])
+        unsearched = {}
         for name in names:
-            if name not in owners:
+            rows = owners.get(name)
+            if isinstance(rows, Failure) and not _is_refused(db, name, rows):
+                unsearched[name] = rows
+            elif rows is None or isinstance(rows, Failure):
                 self.skipped.append(name)
-            for owner, is_administrator in owners.get(name, ()):
+            elif rows:
+                ((owner, is_administrator),) = rows
                 self.found.append(name)
                 if is_administrator or owner in status.trusted_by_name:
                     self.genuine.append(name)
+        if unsearched and not self.genuine:
+            raise _report_unsearched(unsearched)
 
     def list_problems(self) -> list[Finding]:
         """Return a problem if the cluster has its store elsewhere."""
@@ -116,8 +126,8 @@ class OtherStores:
             return []
         message = f'the cluster has its state store in database {join_names(self.genuine)}, not in "{self._state_db}"'
         hint = (
-            "Set state_db to that database in every task. If its store is only a copy from another cluster, drop "
-            f"the schema {STORE_SCHEMA} there."
+            "Set state_db to that database in every task. A cluster has one store, so if another team's login owns "
+            'it, also follow "Using more than one admin login" in the documentation of the state store.'
         )
         return [Finding(path="state_db", message=message, hint=hint, code=UNUSABLE)]
 
@@ -130,14 +140,30 @@ class OtherStores:
         return [Finding.warning("state_store_unchecked", message, objects=self.skipped, hint=hint)]
 
 
-def _read_owners(db: Database, names: Sequence[str]) -> dict[str, Rows]:
-    """Return the rows of ``_OWNER`` for each database that can be read."""
+def _is_refused(db: Database, name: str, failure: Failure) -> bool:
+    """Return whether a later attempt to read a database would fail too, because of a decision about this login."""
+    if failure.cause in (Cause.REJECTED, Cause.MISSING_DATABASE) or failure.code == INSUFFICIENT_PRIVILEGE:
+        return True
+    return not can_connect(db.connection, db.connection.info.user, name)
+
+
+def _report_unsearched(failures: Mapping[str, Failure]) -> Failure:
+    first = next(iter(failures.values()))
+    message = f"could not look for a state store in database {join_names(list(failures))}: {first.message}"
+    hint = (
+        "Run the task again when the login can open two more connections. If the database stays unusable and has no "
+        "store, set its CONNECTION LIMIT to 0, or its ALLOW_CONNECTIONS to false."
+    )
+    return Failure(UNUSABLE, message, hint=hint)
+
+
+def _read_owners(db: Database, names: Sequence[str]) -> dict[str, Rows | Failure]:
+    """Return the rows of ``_OWNER`` for each database, or why it could not be read."""
 
     def read_owner(connection: Connection) -> Rows:
         return fetch(connection, [(_OWNER, ())])[0]
 
     # A pooler may have only one connection to the connected database.
     own = db.connection.info.dbname
-    owners = {own: read_owner(db.connection)} if own in names else {}
-    results = read_in_each(db, [name for name in names if name != own], read_owner)
-    return owners | {name: rows for name, rows in results.items() if not isinstance(rows, Failure)}
+    owners: dict[str, Rows | Failure] = {own: read_owner(db.connection)} if own in names else {}
+    return owners | read_in_each(db, [name for name in names if name != own], read_owner)

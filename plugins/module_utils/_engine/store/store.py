@@ -202,11 +202,28 @@ class Store:
         return self._session.last_status or self.read().status
 
     def find_elsewhere(self, status: StoreStatus) -> OtherStores:
-        """Search the other databases, once per task. The managed one must have an open transaction."""
+        """Search the other databases, once per task.
+
+        The managed one must have an open transaction. No visit may be open, because the search needs its slot.
+
+        Raises:
+            Failure: See ``OtherStores``.
+        """
         with self._session.lock:
             if self._session.others is None:
                 self._session.others = OtherStores(self._managed, status)
             return self._session.others
+
+    def check_creation(self, status: StoreStatus) -> list[Finding]:
+        """Return the warnings of ``find_elsewhere`` for a plan that creates the store.
+
+        Raises:
+            Failure: The cluster has a store elsewhere, or that could not be ruled out.
+        """
+        others = self.find_elsewhere(status)
+        if problems := others.list_problems():
+            raise as_failure(problems)
+        return others.list_warnings()
 
     def read_traces(self) -> Traces:
         """Look for an unreachable store from outside, once. The managed database must not be in a transaction."""

@@ -12,6 +12,7 @@
   vars:
     _pg_access_inputs: >-
       {{ _pg_access_connection_inputs + _pg_access_manifest_inputs
+         + ['allow_cleartext', 'allow_verifier_logging', 'fingerprint_key', 'passwords', 'update_password']
          + ['adopt_schema_owners', 'max_member_removals', 'max_revokes', 'output_dir', 'plan', 'reconciliation_mode']
          + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
             'ldap_timeout', 'ldap_uri', 'ldap_users_group'] }}
@@ -62,6 +63,11 @@
         adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
         max_revokes: "{{ max_revokes | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
+        passwords: "{{ passwords | default(omit) }}"
+        fingerprint_key: "{{ fingerprint_key | default(omit) }}"
+        update_password: "{{ update_password | default(omit) }}"
+        allow_cleartext: "{{ allow_cleartext | default(omit) }}"
+        allow_verifier_logging: "{{ allow_verifier_logging | default(omit) }}"
         output_dir: "{{ output_dir | pg_access.reconcile._from_cwd if output_dir is defined else omit }}"
         plan: "{{ _pg_access_given_plan if plan is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"

@@ -40,11 +40,11 @@ import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
+from pathlib import Path
 from typing import Any
 
 from ansible import context
 from ansible.errors import AnsibleError
-from ansible.parsing.vault import is_encrypted_file
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._templates import list_templates
 from jinja2 import Environment, TemplateSyntaxError, nodes
@@ -104,18 +104,18 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 def _read_host_variables(variables: Mapping[str, Any], directory: str) -> Mapping[str, Any]:
     """Return the unevaluated variables that the current host has for a play in a directory, without the play's own.
 
-    Vaulted files are skipped. A drift check may lack their password, and Ansible would mask all their values in
-    its output.
+    A vaulted file is skipped only if it cannot be decrypted, because a drift check may lack its password.
     """
     manager = copy(variables["hostvars"]._variable_manager)
     loader = variables["hostvars"]._loader
     manager._loader = copy(loader)
     manager._loader.set_basedir(directory)
 
-    def load_if_readable(path: str, *args: Any, **kwargs: Any) -> Any:
+    def load_if_readable(path: str, *_args: Any, **_kwargs: Any) -> Any:
         try:
-            with open(path, "rb") as file:
-                return None if is_encrypted_file(file) else loader.load_from_file(path, *args, **kwargs)
+            # With load_from_file, Ansible would mask all values of a vaulted file in its output.
+            content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
+            return loader.load(bytes(content).decode(errors="surrogateescape"), path, show_content=False)
         except (AnsibleError, OSError):
             return None
 

@@ -290,7 +290,7 @@ def create_project(db: Database, directory: Path, files: dict[str, Any]) -> None
     """Write a drift check whose inventory is in another directory, and these further files."""
     variables = {"login_db": "{{ app_db }}", "app_db": db.name, "manifest": "access.yml"}
     project = {
-        "access.yml": {"ignore_roles": "tool"},
+        "access.yml": {"roles": [{"name": "postgres", "external": True}]},
         "inventory/hosts.yml": {"all": {"vars": variables}},
         "site.yml": [{"import_playbook": "pg_access.reconcile.check_drift"}],
     }
@@ -324,6 +324,14 @@ def test_variable_next_to_an_importing_playbook_is_not_ignored(
     played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml")
     assert played.status == 2 and name in read_errors(played)["localhost"], played.output
     assert "next to the inventory" in played.output and MARKER not in played.output
+
+
+def test_vaulted_variable_next_to_an_importing_playbook_is_not_ignored(db: Database, tmp_path: Path) -> None:
+    vault = VaultLib().encrypt(f"passwords: {{ann: {MARKER}}}", VaultSecret(b"known"))
+    create_project(db, tmp_path, {"group_vars/all.yml": vault, "password": b"known"})
+    played = play(db, tmp_path, "site.yml", "-i", "inventory/hosts.yml", "--vault-password-file", "password")
+    assert played.status == 2 and "passwords" in read_errors(played)["localhost"], played.output
+    assert MARKER not in played.output
 
 
 def test_variables_that_make_no_difference_can_stay_next_to_the_playbook(db: Database, tmp_path: Path) -> None:

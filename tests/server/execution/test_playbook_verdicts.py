@@ -84,6 +84,13 @@ def test_offline_check_does_not_repeat_an_error(db: Database, tmp_path: Path, na
     assert played.status == 2 and " ".join(played.output.split()).count(error) == ERROR_COPIES, played.output
 
 
+def test_empty_manifest_fails_the_drift_check(db: Database, tmp_path: Path) -> None:
+    (tmp_path / "access.yml").write_text("grants: []", encoding="utf-8")
+    played = play(db, tmp_path, "pg_access.reconcile.check_drift", "-e", f"manifest=access.yml login_db={db.name}")
+    assert played.status == 2 and "the manifest is empty" in played.output, played.output
+    assert "No drift" not in played.output
+
+
 def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:
     (tmp_path / "databases").mkdir()
     (tmp_path / "databases" / f"{db.name}.yml").write_text("grants: []", encoding="utf-8")

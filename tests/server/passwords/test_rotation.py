@@ -301,3 +301,14 @@ def test_bundled_playbook_rotates_and_keeps_the_saved_plan(db: Database, tmp_pat
 
     manifest.write_text(reviewed, encoding="utf-8")
     assert play(db, tmp_path, "site.yml").status == 0
+
+
+def test_apply_without_passwords_names_the_logins_that_it_skips(db: Database) -> None:
+    manifest = {"roles": [{"name": "kiosk", "login": True, "managed_password": True}, {"name": "app", "login": True}]}
+    for options, expected in (
+        ({"passwords": {"kiosk": "first-Zp19dmt7"}}, []),
+        ({"check": True}, []),
+        ({}, [["kiosk"]]),
+    ):
+        findings = db.reconcile(manifest, **options).findings
+        assert [each["roles"] for each in findings if each["code"] == "passwords_skipped"] == expected

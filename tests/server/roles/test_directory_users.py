@@ -428,3 +428,35 @@ def test_listed_member_under_except_is_not_a_directory_user(
     assert "typo" not in db.roles()
     db.converge(list_members(), **admin)
     assert "interns" in db.members("other")
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("complete", [False, True])
+def test_task_without_the_directory_keeps_only_its_memberships(
+    db: Database, admin_login: AdminLogin, complete: bool
+) -> None:
+    admin = admin_login()
+    own = {"roles": [{"name": "editor"}, {"name": "auditor"}, {"name": "bob", "login": True, "connection_limit": 5}]}
+    alone = {**own, "complete": complete}
+
+    def synchronize(*editors: str) -> None:
+        users = {"role": "staff", "members": ["alice", "bob", "carol"], "manage_logins": True}
+        directory = {"roles": [{"name": "staff"}], "memberships": [users, {"role": "editor", "members": list(editors)}]}
+        db.converge([own, directory], **admin)
+
+    def plan_removals() -> list[str]:
+        result = db.reconcile(alone, check=True, **admin, **({"databases": {db.name: {}}} if complete else {}))
+        assert not result.failed and "roles_undeclared" not in [each["code"] for each in result.findings]
+        return [
+            statement.split(" GRANTED")[0]
+            for statement in result.sql
+            if '"editor"' in statement or '"auditor"' in statement
+        ]
+
+    synchronize("alice", "bob", "carol")
+    assert plan_removals() == []
+    synchronize("bob", "carol")
+    assert plan_removals() == []
+    with db.connect(admin.get("login_user", "postgres")) as session:
+        session.execute("GRANT editor TO alice; GRANT auditor TO carol")
+    assert plan_removals() == ['REVOKE "auditor" FROM "carol"', 'REVOKE "editor" FROM "alice"']

@@ -215,6 +215,17 @@ def sync_readers(db: Database, directory: slapd.Directory, project: Path, *users
 
 
 @pytest.mark.slow
+def test_sync_keeps_a_login_that_has_only_a_password(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
+    manifest = "roles: [{name: shop_reader}, {name: till}]"
+    passwords = {"till": "q7-Vx41-pLm0-zz83"}
+    (tmp_path / "shop.yml").write_text(manifest, encoding="utf-8")
+    db.reconcile(manifest, passwords=passwords)
+    output = sync_readers(db, directory, tmp_path, "ann", passwords=passwords)
+    assert "failed=0" in output and db.attribute("till", "rolcanlogin"), output
+    assert not db.reconcile(manifest, passwords=passwords, check=True).changed
+
+
+@pytest.mark.slow
 def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     def write_sid(rid: int) -> str:
         raw = bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, 4_000_000_001, 22, 33, rid)

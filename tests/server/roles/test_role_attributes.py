@@ -243,3 +243,23 @@ def test_expiry_that_is_out_of_range_in_utc_is_refused(db: Database) -> None:
         result = db.rejects(f"roles: [{{name: e, password_valid_until: '{text}'}}]", "valid_until", "9999")
         assert result.problems[0]["path"] == "roles[0].password_valid_until"
     db.converge("roles: [{name: e, password_valid_until: '9999-12-31T23:59:59Z'}]")
+
+
+@pytest.mark.parametrize(
+    ("lock", "key", "kept", "lifted"),
+    [
+        ("VALID UNTIL '2024-10-31 00:00+00'", "password_valid_until", "2024-10-31T00:00:00Z", "infinity"),
+        ("CONNECTION LIMIT 0", "connection_limit", 0, -1),
+    ],
+)
+def test_omitted_attribute_unlocks_nobody(db: Database, lock: str, key: str, kept: object, lifted: object) -> None:
+    db.sql(f"CREATE ROLE seasonal LOGIN {lock}")
+    entry = {"name": "seasonal", "login": True}
+    db.fails({"roles": [entry]}, "unsafe_plan", "could log in again", f"{key}: {lifted}", check_too=False)
+    db.changes_nothing({"roles": [{**entry, key: kept}]})
+    db.converge({"roles": [{**entry, key: lifted}]})
+
+
+def test_ordinary_limits_are_removed_without_approval(db: Database) -> None:
+    db.sql("CREATE ROLE app LOGIN CONNECTION LIMIT 5 VALID UNTIL '2090-01-01'", "CREATE ROLE team CONNECTION LIMIT 0")
+    db.converge({"roles": [{"name": "app", "login": True}, {"name": "team"}]})

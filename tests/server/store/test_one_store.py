@@ -183,3 +183,18 @@ def test_superuser_is_warned_if_state_db_refuses_it(db: Database) -> None:
     finally:
         db.sql("ALTER DATABASE postgres ALLOW_CONNECTIONS true")
     assert "were not evaluated" in warning
+
+
+@pytest.mark.parametrize("change", ["privilege = 'LATER ' || privilege", "kind = 'later'"])
+def test_record_of_a_later_release_stays_open(db: Database, change: str) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.converge(declare("privilege", SOON))
+    with db.connect(dbname="postgres") as store:
+        store.execute(f"UPDATE role_reconcile.entry_expiry SET {change}")
+        count = "SELECT count(*) FROM role_reconcile.entry_expiry WHERE revoked_at IS NULL"
+        recorded = store.execute(count).fetchone()
+        assert not db.reconcile({}, reconciliation_mode="expired_only").failed
+        pass_expiries(db)
+        result = db.reconcile({}, reconciliation_mode="expired_only")
+        assert result.failed and "same version of the collection" in result.msg
+        assert store.execute(count).fetchone() == recorded != (0,)

@@ -57,6 +57,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "access_open": _fails_both(
         "access is open although an entry closes it", "Close the access or accept it, as each warning's hint says."
     ),
+    "manifest_empty": _fails_drift("the manifest is empty", "Check for an empty variable or a missing file."),
     "restriction_bypassed": _fails_drift(
         "roles can bypass row security or closed access",
         "Revoke the objects in the warnings, or accept them with the entries in their hints.",
@@ -123,7 +124,6 @@ _WARNINGS: Mapping[str, Consequence] = {
     "initial_privileges_remain": PASSES,
     "last_admin_dropped": PASSES,
     "login_lost": PASSES,
-    "manifest_empty": PASSES,
     "manifest_mismatch": PASSES,
     "many_grantees": PASSES,
     "many_locks": PASSES,
@@ -140,6 +140,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "password_ignored": PASSES,
     "password_missing": PASSES,
     "password_records_unreadable": PASSES,
+    "passwords_skipped": PASSES,
     "permitted_by_default": PASSES,
     "policies_dropped": PASSES,
     "privilege_unusable": PASSES,

@@ -15,6 +15,7 @@ from datetime import datetime
 from enum import IntEnum
 from typing import Any, NamedTuple, Union
 
+from ..common.findings import Finding, join_names
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..model.desired_state import DesiredState
@@ -47,6 +48,18 @@ def find_due(records: Records, cutoff: datetime) -> list[DueRecord]:
         if expiry.until <= cutoff and not expiry.revoked and not expiry.in_flight:
             due.append(expiry)
     return due
+
+
+def report_unknown(records: Records, cutoff: datetime) -> list[Finding]:
+    """Return a problem if access has expired whose record this release does not understand."""
+    roles = sorted(
+        {each.subject.role for each in records.unknown_expiries if each.until <= cutoff and not each.revoked}
+    )
+    if not roles:
+        return []
+    message = f"expired access may remain, because a later release has recorded it for {join_names(roles)}"
+    hint = "Install the same version of the collection in all jobs."
+    return [Finding(message=message, hint=hint, code="state_store_unusable", roles=tuple(roles))]
 
 
 def get_holder(record: DueRecord) -> str:

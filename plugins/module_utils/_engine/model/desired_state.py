@@ -59,7 +59,7 @@ class DesiredState(Policy):
     Attributes:
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
-        synchronized: The group and member of each recorded directory user that only another task lists.
+        synchronized: The group and member of each membership that another task has made from its directory.
         admin_logins: The role whose authority the run uses, and the owners of the state store. The latter identify
             the usual admin login to a superuser or a reviewer.
         expired_roles: The roles that have expired, whether the manifest declares or only names them.

@@ -17,6 +17,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from ..common.findings import Finding
+from ..common.privileges import KINDS
 from .inheritance import TableName
 from .object_id import ObjectId
 from .policy import TemporaryAccessPolicy
@@ -58,6 +59,13 @@ class Subject(NamedTuple):
     def is_privilege(self) -> bool:
         """Whether the subject is a privilege, and so belongs to one database."""
         return self.kind not in (ROLE, MEMBERSHIP)
+
+    @property
+    def is_known(self) -> bool:
+        """Whether this release can enforce its expiry. A later one may have recorded other kinds or privileges."""
+        if not self.is_privilege:
+            return not (self.privilege or self.future)
+        return self.kind in KINDS and self.privilege in KINDS[self.kind].privileges
 
 
 #: The words that can precede a privilege in ``entry_expiry``, for ``Expiry.implied`` and for ``Subject.future``.
@@ -171,7 +179,7 @@ class Revocation(NamedTuple):
 
 @dataclass(frozen=True)
 class DirectoryUser:
-    """A row of ``directory_user``: a login that was listed in a group with ``manage_logins``.
+    """A row of ``directory_user``: a membership that was listed for a member of a group with ``manage_logins``.
 
     Attributes:
         id: The row's primary key.
@@ -253,6 +261,7 @@ class Records:
     Attributes:
         status: The condition of the store.
         expiries: The expiries of roles, memberships and this database's privileges.
+        unknown_expiries: Those that a later release has recorded, and that this one must neither enforce nor close.
         overdue_databases: Other databases in which recorded privileges have expired.
         temporary_access: Open rows and those closed within the last hour, oldest first.
         temporary_access_policies: The policy that an apply has recorded for each group, with sorted role names.
@@ -266,6 +275,7 @@ class Records:
 
     status: StoreStatus = field(default_factory=StoreStatus)
     expiries: tuple[Expiry, ...] = ()
+    unknown_expiries: tuple[Expiry, ...] = ()
     overdue_databases: tuple[str, ...] = ()
     temporary_access: tuple[TemporaryAccess, ...] = ()
     temporary_access_policies: Mapping[str, TemporaryAccessPolicy] = field(default_factory=dict)

@@ -402,10 +402,12 @@ def read_records(connection: Connection, status: StoreStatus, readers: Sequence[
         expiries, overdue, passwords = islice(results, len(own) // len(readers))
         builder = _RecordBuilder(identity, roles, role_names)
         fingerprints, orphaned_fingerprints = builder.build_fingerprints(optional[0] if optional else [])
+        recorded = list(map(builder.build_expiry, expiries))
         records.append(
             Records(
                 status=status,
-                expiries=tuple(map(builder.build_expiry, expiries)),
+                expiries=tuple(each for each in recorded if each.subject.is_known),
+                unknown_expiries=tuple(each for each in recorded if not each.subject.is_known),
                 overdue_databases=tuple(name for (name,) in overdue),
                 temporary_access=tuple(map(builder.build_temporary_access, temporary)),
                 temporary_access_policies=dict(map(builder.build_policy, policies)),

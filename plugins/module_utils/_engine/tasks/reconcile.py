@@ -18,6 +18,7 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, Finding, join_names
 from ..db.driver_check import require_psycopg
+from ..manifest.passwords import requires_password
 from ..model.changes import select_sent_passwords
 from ..model.parts import CLUSTER
 from ..planner.diff.roles.passwords import get_declared_passwords
@@ -73,6 +74,19 @@ class ReconcileTask(WritingTask):
         self._require_fingerprint_key()
         if self.request.check_mode:
             self._announce_rotation()
+        elif not self.runs[0].only_revokes:
+            self._warn_about_skipped_passwords()
+
+    def _warn_about_skipped_passwords(self) -> None:
+        """Warn if the task has no ``passwords``, so that "no changes" does not pass for a rotation."""
+        roles = self.runs[0].policy.roles.values()
+        names = sorted(
+            role.name for role in roles if requires_password(role) and role.password is None and not role.login_disabled
+        )
+        if names:
+            message = f"logins with managed_password were skipped, because passwords is not set: {join_names(names)}"
+            hint = "To set or rotate their passwords, pass the option or the variable passwords."
+            self.journal.findings.append(Finding.warning("passwords_skipped", message, roles=names, hint=hint))
 
     def _require_fingerprint_key(self) -> None:
         """Raise Failure if check mode could not compare the passwords, and list the other prerequisites with it."""

@@ -30,7 +30,7 @@ def mark_drift(
 
     Every skipped removal of access is drift unless a rule here accepts it, so a new reason to skip one cannot hide it.
     """
-    synchronized = {member for _group, member in desired.synchronized}
+    synchronized = {member for _group, member in desired.synchronized if member not in desired.roles}
     memberships = Memberships(snapshot)
     marked = []
     backlog: list[Revoke | RevokeDefault] = []
@@ -41,7 +41,7 @@ def mark_drift(
         elif isinstance(change, RemoveMember):
             member, group = change.member.name, change.group.name
             is_external = group in desired.roles and desired.roles[group].external
-            if (group, member) in desired.synchronized or (is_external and member in synchronized):
+            if is_external and member in synchronized:
                 continue  # The task that reads the directory manages it.
             if member not in scope.exempt or _elevates_admin(change, snapshot, memberships):
                 marked.append(replace(item, drift=True))

@@ -13,7 +13,7 @@ from ...analysis.guards.limits import (
     find_adopted_roles,
     find_unlisted_members,
 )
-from ...analysis.guards.omitted_login import find_omitted_logins
+from ...analysis.guards.omitted_login import find_omitted_logins, find_unlocked_logins
 from ...analysis.guards.retirements import find_dropped_objects, find_opened_views
 from ...common.findings import Finding
 from ...model.options import Options
@@ -28,6 +28,7 @@ def find_plan_guards(outcome: Outcome, authority: Authority | None, options: Opt
     """Return the guards that follow from the changes themselves, such as an omitted LOGIN or an unsafe transfer."""
     plan, snapshot, desired = outcome.plan, outcome.snapshot, outcome.desired
     guards = find_omitted_logins(plan)
+    guards += find_unlocked_logins(plan, snapshot, outcome.records.expiries)
     guards += check_member_removals(plan, snapshot, desired, options.guards.max_member_removals)
     guards += find_unlisted_members(plan, desired)
     guards += find_adopted_roles(plan, snapshot, desired)

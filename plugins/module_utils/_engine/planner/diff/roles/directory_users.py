@@ -211,32 +211,59 @@ def _make_user(name: str, source: str, existing: Role | None, *, login: bool) ->
 
 
 def plan_directory_users(desired: DesiredState, after: Snapshot, records: Sequence[DirectoryUser]) -> list[StateChange]:
-    """Return the state changes that record who has joined or left the groups with ``manage_logins``.
+    """Return the state changes that record which memberships the directory's users have gained or lost.
 
     Args:
         desired: The result of ``resolve_directory_users``.
         after: The snapshot after the plan.
-        records: The recorded users.
+        records: The recorded memberships.
     """
     if not desired.directory_groups:
         return []
+    listed = _list_from_directory(desired)
     planned: list[StateChange] = []
     by_membership = group_by(records, lambda record: (record.group, record.member))
-    for group, member in sorted(desired.memberships):
+    for group, member in sorted(listed):
         previous = by_membership.get((group, member), [])
-        if desired.manages_login(group, member) and all(record.removed for record in previous):
+        if all(record.removed for record in previous):
             planned.append(AddDirectoryUser(group, member, tuple(record.id for record in previous)))
 
     remaining = {(after.ref(row.group).name, after.ref(row.member).name) for row in after.memberships}
     logins = {role.name for role in after.roles.values() if role.login}
+    own_users = _find_own_users(desired, records)
     for record in records:
-        if record.removed or record.group not in desired.directory_groups:
-            continue
         key = (record.group, record.member)
-        if desired.manages_login(*key) and (key in desired.memberships or key in remaining):
+        if record.removed or key in listed or record.member not in own_users:
             continue
-        if record.member not in desired.removed_users:
-            planned.append(RemoveDirectoryUser(record, disabled=False))
-        elif record.member not in logins:
-            planned.append(RemoveDirectoryUser(record, disabled=True))
+        if record.group not in desired.directory_groups:
+            # A membership that remains can be that of another directory.
+            if key in desired.memberships or key not in remaining:
+                planned.append(RemoveDirectoryUser(record, disabled=False))
+        elif not (desired.manages_login(*key) and key in remaining):
+            is_removed = record.member in desired.removed_users
+            if not (is_removed and record.member in logins):
+                planned.append(RemoveDirectoryUser(record, disabled=is_removed))
     return planned
+
+
+def _list_from_directory(desired: DesiredState) -> set[tuple[str, str]]:
+    """Return the memberships in groups with ``manage_logins``, and those that the same list gives their users."""
+    managing = {key for key in desired.memberships if desired.manages_login(*key)}
+    users = {member for _group, member in managing}
+    return managing | {
+        (group, member)
+        for (group, member), entry in desired.memberships.items()
+        if entry.from_directory and member in users and group not in desired.directory_groups
+    }
+
+
+def find_synchronized(desired: DesiredState, records: Sequence[DirectoryUser]) -> frozenset[tuple[str, str]]:
+    """Return the group and member of each recorded membership whose user belongs to another task's directory."""
+    own_users = _find_own_users(desired, records)
+    return frozenset((each.group, each.member) for each in records if not (each.removed or each.member in own_users))
+
+
+def _find_own_users(desired: DesiredState, records: Sequence[DirectoryUser]) -> set[str]:
+    """Return the present and former members of the manifest's groups with ``manage_logins``."""
+    pairs = [*desired.memberships, *((record.group, record.member) for record in records)]
+    return {member for group, member in pairs if group in desired.directory_groups} | desired.removed_users

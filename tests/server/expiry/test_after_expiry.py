@@ -493,3 +493,32 @@ def test_nor_one_that_the_manifest_of_a_database_grants_access(db: Database, adm
     plan = db.reconcile({"roles": roles}, databases=databases, login_db=None, check=True, **admin)
     (advice,) = [line for line in plan.summary if "can be removed" in line]
     assert advice.endswith("roles[1]") and "roles[0]" not in advice
+
+
+@pytest.mark.parametrize("pending", ["if_exists", "schema pattern"])
+def test_entry_without_an_object_is_no_lasting_usage(db: Database, admin: dict[str, Any], pending: str) -> None:
+    if admin:
+        db.sql("GRANT ann, editors TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))
+    db.sql("CREATE SCHEMA s2 AUTHORIZATION owner; CREATE TABLE s2.forecast (); ALTER TABLE s2.forecast OWNER TO owner")
+    entry = select_entry("ann", "forecast", if_exists=True)
+    if pending == "schema pattern":
+        entry = {"role": "ann", "privileges": "SELECT", "object": {"type": "table", "schema": "s*", "name": "forecast"}}
+    manifest = declare_builder("membership", SOON)
+    manifest.update(schemas=[{"name": ["s", "s2"]}], grants=[*manifest["grants"], entry])
+    db.converge(manifest, approve=True, **admin)
+    with db.connect("ann") as ann:
+        ann.execute("CREATE TABLE s.kinds (id int PRIMARY KEY)")
+    expire(db, admin)
+    assert has_usage(db)
+
+
+@pytest.mark.parametrize("table", ["parcel", "t"])
+def test_only_a_view_of_its_table_keeps_the_usage_on_a_sequence(
+    db: Database, admin: dict[str, Any], table: str
+) -> None:
+    as_owner(db, "CREATE TABLE s.parcel (id serial)")
+    as_owner(db, f"CREATE VIEW s.inner_view AS TABLE s.{table}; CREATE VIEW s.v AS TABLE s.inner_view")
+    grants = [select_entry("ann", "parcel", SOON, privileges="INSERT"), select_entry("ann", "v", privileges="INSERT")]
+    db.converge({**MANAGED, "grants": grants}, approve=True, **admin)
+    expire(db, admin)
+    assert db.value("SELECT has_sequence_privilege('ann', 's.parcel_id_seq', 'USAGE')") == (table == "parcel")

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..catalog.columns import query_serial_sequences
+from ..catalog.columns import query_dependent_views, query_serial_sequences
 from ..catalog.default_acls import query_default_acls
 from ..catalog.inheritance import query_inheritance
 from ..catalog.objects import query_objects
@@ -50,10 +50,17 @@ def read_holdings(connection: Connection, snapshot: Snapshot) -> Holdings:
     """Return the objects and privileges in all user schemas, in one round trip that waits for no table."""
     names = {oid: schema.name for oid, schema in snapshot.schemas.items()}
     schemas = sorted(oid for oid, name in names.items() if name != STORE_SCHEMA and not is_system_schema(name))
-    groups, default_acls, inheritance, serials = read_together(
-        connection, query_objects(schemas), query_default_acls(), query_inheritance(), query_serial_sequences(schemas)
+    groups, default_acls, inheritance, serials, views = read_together(
+        connection,
+        query_objects(schemas),
+        query_default_acls(),
+        query_inheritance(),
+        query_serial_sequences(schemas),
+        query_dependent_views(),
     )
-    return Holdings(replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials)
+    return Holdings(
+        replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials, views
+    )
 
 
 class _Lasting(NamedTuple):
@@ -69,9 +76,12 @@ class Holdings:
     Args:
         state: A snapshot with the objects and default privileges of all user schemas.
         serials: The OIDs of the sequences that column defaults use, by table OID.
+        views: The OIDs of the views that refer to each relation, by its OID.
     """
 
-    def __init__(self, state: Snapshot, serials: Mapping[int, Sequence[int]]) -> None:
+    def __init__(
+        self, state: Snapshot, serials: Mapping[int, Sequence[int]], views: Mapping[int, Sequence[int]]
+    ) -> None:
         self._state = state
         self._authority = Authority(state)
         self._groups: dict[str, list[ObjectGroup]] = defaultdict(list)
@@ -90,9 +100,13 @@ class Holdings:
             for item in group.members.objects()
         }
         sequences = {item.oid: name for name, _group, item in self._list_relations("sequence")}
-        #: The tables and columns whose defaults use each sequence.
+        #: The relations and columns whose defaults use each sequence.
         self._sequence_users: dict[TableName, list[tuple[ObjectGroup, Object]]] = defaultdict(list)
-        for _name, group, item in self._list_relations("table") if serials else ():
+        self._dependent_views = views
+        self._views: dict[int, list[tuple[ObjectGroup, Object]]] = defaultdict(list)
+        for _name, group, item in (*self._list_relations("table"), *self._list_relations("view")) if serials else ():
+            if group.kind == "view":
+                self._views[item.oid].append((group, item))
             for oid in sequences.keys() & serials.get(item.oid, ()):
                 self._sequence_users[sequences[oid]].append((group, item))
 
@@ -226,8 +240,9 @@ class Holdings:
         if any(group.owner == role or self._holds(role, group, [item], ["INSERT"], ending) for group, item in tables):
             return True
         # An INSERT into a view evaluates the defaults of its table as the inserting role.
-        views = [group for group in self._groups[usage.schema] if group.kind == "view" and group.owner != role]
-        return any(self._holds(role, group, group.members.objects(), ["INSERT"], ending) for group in views)
+        above = find_inheriting(self._dependent_views, {item.oid for _group, item in tables})
+        views = [(group, item) for oid in above for group, item in self._views.get(oid, ()) if group.owner != role]
+        return any(self._holds(role, group, [item], ["INSERT"], ending) for group, item in views)
 
     def _uses_schema(self, role: int, schema: str, ending: set[Subject]) -> bool:
         for group in self._groups[schema]:

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -19,7 +19,6 @@ from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, PUBLIC_OID
 from ..model.acl_lookup import AclLookup, list_shared_groups
 from ..model.changes import Change, Revoke, Target
-from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
 from ..model.objects import Object, ObjectGroup
 from ..model.records import ROLE, Subject
@@ -84,7 +83,7 @@ class PrivilegeExpiries:
         self._declared: set[Subject] = set()
         #: Each role and entry whose existing privileges the plan gives an expiry for the first time.
         self._newly_limited: set[tuple[str, str]] = set()
-        self._schema_entries: dict[tuple[str | None, str], list[str]] = {}
+        self._schema_usage = BoundEntries().schema_usage
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in prepared.groups:
             if group.column is None:
@@ -97,7 +96,7 @@ class PrivilegeExpiries:
             return
         snapshot = self._prepared
         rules, _problems = bind_entries(self._desired, snapshot, lookups)
-        self._schema_entries = _index_schema_entries(self._desired, rules)
+        self._schema_usage = rules.schema_usage
         columns = find_columns_without_acl(snapshot, rules, lookups)
         declarations = Declarations(rules, snapshot.inheritance)
         children = ChildExpiries(snapshot, declarations, self._find_expiry)
@@ -266,7 +265,7 @@ class PrivilegeExpiries:
         """Return the source locations of all entries that declare or imply a privilege."""
         entries = list(privilege.entries)
         if privilege.group.kind == "schema" and privilege.name == "USAGE":
-            entries += self._schema_entries.get((privilege.objects[0].name, self._get_role(privilege)), ())
+            entries += self._schema_usage.get((privilege.objects[0].name, privilege.grantee), ())
         return entries
 
     def _make_subject(self, privilege: _GrantedPrivilege, item: Object) -> Subject:
@@ -342,18 +341,3 @@ def _find_logins_without_members(snapshot: Snapshot) -> set[int]:
         if not row.automatic and not row.self_granted:
             logins.discard(row.group)
     return logins
-
-
-def _index_schema_entries(desired: DesiredState, rules: BoundEntries) -> dict[tuple[str | None, str], list[str]]:
-    """Return the source locations of the entries that imply USAGE on a schema, by schema and role name."""
-    sources: dict[tuple[str | None, str], list[str]] = defaultdict(list)
-    for entry in desired.grants:
-        if entry.present and not entry.without_implied and entry not in rules.unbound:
-            for role in entry.roles:
-                sources[entry.schema, role].append(entry.source)
-    for default in desired.default_privileges:
-        if default.present and not default.without_implied:
-            sources[default.schema, default.role].append(default.source)
-    for usage in desired.creator_usage:
-        sources[usage.schema, usage.role].append(usage.source)
-    return sources

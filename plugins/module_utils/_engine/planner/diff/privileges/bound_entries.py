@@ -274,8 +274,8 @@ class BoundEntries:
         matched: The entries whose pattern matches an object. Patterns never match extension members.
         excepted: The granting entries whose ``except`` matches a table that has a parent or children.
         columns: The columns that entries name, by object kind and schema.
+        schema_usage: By schema and grantee, the source location and the end of each entry that implies USAGE there.
         skipped: The changes that entries with ``if_exists`` cannot make yet.
-        unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
         unresolved: The entries that are errors only if their objects appear to have been renamed.
         missing_exceptions: The names under an entry's ``except`` that no object has, for each entry that has any.
         warnings: The warnings about names that have become ambiguous.
@@ -288,8 +288,8 @@ class BoundEntries:
     matched: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     excepted: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
+    schema_usage: Mapping[tuple[str, int], Mapping[str, datetime]] = field(default_factory=dict)
     skipped: Sequence[SkippedEntry] = ()
-    unbound: Set[GrantEntry] = frozenset()
     unresolved: Sequence[UnresolvedEntry] = ()
     missing_exceptions: Mapping[GrantEntry, Sequence[str]] = field(default_factory=dict)
     warnings: Sequence[Finding] = ()

@@ -15,9 +15,9 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import datetime
 
-from ....common.privileges import ALL, PUBLIC_OID
+from ....common.privileges import ALL, PUBLIC, PUBLIC_OID
 from ....common.timestamps import format_timestamp
 from ....model.desired_state import DesiredState
 from ....model.memberships import find_inheriting, index_inheriting
@@ -28,25 +28,24 @@ from ...checks.permissions.authority import Authority
 from ..filters import is_specifically_ignored
 from ..roles.retirements import find_owners
 from .binding import find_grantee
-
-_NEVER = datetime.max.replace(tzinfo=timezone.utc)
+from .bound_entries import NEVER, BoundEntries
 
 #: When each role loses a privilege or a membership, by OID.
 _Ends = Mapping[int, datetime]
 
 
-def add_creator_usage(desired: DesiredState, state: Snapshot) -> DesiredState:
+def add_creator_usage(desired: DesiredState, entries: BoundEntries, state: Snapshot) -> DesiredState:
     """Return the desired state with its ``creator_usage``.
 
     ``state`` has the plan's roles, permanent memberships, schemas and declared privileges on schemas.
     """
-    finder = _UsageFinder(desired, state)
+    finder = _UsageFinder(desired, entries, state)
     schemas = sorted(state.schemas.values(), key=lambda schema: schema.name)
     return replace(desired, creator_usage=tuple(usage for schema in schemas for usage in finder.find(schema)))
 
 
 class _UsageFinder:
-    def __init__(self, desired: DesiredState, state: Snapshot) -> None:
+    def __init__(self, desired: DesiredState, entries: BoundEntries, state: Snapshot) -> None:
         self._desired = desired
         self._state = state
         self._authority = Authority(state)
@@ -59,37 +58,34 @@ class _UsageFinder:
         self._privilege_ends: dict[tuple[str | None, str], dict[int, datetime]] = defaultdict(dict)
         self._without_usage: set[tuple[str | None, str]] = set()
         self._index_memberships()
-        self._index_privileges()
+        self._index_privileges(entries)
 
-        expiring = {member for (_group, member), end in self._membership_ends.items() if end < _NEVER and member}
-        expiring.update(oid for ends in self._privilege_ends.values() for oid, end in ends.items() if end < _NEVER)
+        expiring = {member for (_group, member), end in self._membership_ends.items() if end < NEVER and member}
+        expiring.update(oid for ends in self._privilege_ends.values() for oid, end in ends.items() if end < NEVER)
         #: The roles that inherit anything which expires.
         self._affected = set(state.roles) if PUBLIC_OID in expiring else find_inheriting(self._inheriting, expiring)
 
     def _get_end(self, until: datetime | None, *names: str) -> datetime:
         roles = [self._desired.roles[name] for name in names if name in self._desired.roles]
-        return min(time or _NEVER for time in (until, *(role.until for role in roles)))
+        return min(time or NEVER for time in (until, *(role.until for role in roles)))
 
     def _index_memberships(self) -> None:
         for (group, member), entry in self._desired.memberships.items():
             end = self._get_end(entry.until, *self._desired.list_limiting_roles(entry))
             self._membership_ends[self._state.role_oid(group), self._state.role_oid(member)] = end
 
-    def _index_privileges(self) -> None:
-        for entry in self._desired.grants:
-            if entry.kind == "schema":
-                schema, privileges = entry.name, {"USAGE", "CREATE"} if ALL in entry.privileges else entry.privileges
-            else:
-                schema, privileges = entry.schema, {"USAGE"}
+    def _index_privileges(self, entries: BoundEntries) -> None:
+        for entry in [each for each in self._desired.grants if each.kind == "schema"]:
+            privileges = {"USAGE", "CREATE"} if ALL in entry.privileges else entry.privileges
             for role in entry.roles:
                 if entry.present:
                     for privilege in privileges:
-                        self._add_privilege(role, schema, privilege, entry.until)
-                elif entry.is_absent and entry.kind == "schema" and "USAGE" in privileges:
-                    self._without_usage.add((schema, role))
-        for default in self._desired.default_privileges:
-            if default.present and not default.implied:
-                self._add_privilege(default.role, default.schema, "USAGE", None)
+                        self._add_privilege(role, entry.name, privilege, entry.until)
+                elif entry.is_absent and "USAGE" in privileges:
+                    self._without_usage.add((entry.name, role))
+        for (schema, grantee), ends in entries.schema_usage.items():
+            role = PUBLIC if grantee == PUBLIC_OID else self._state.ref(grantee).name
+            self._add_privilege(role, schema, "USAGE", max(ends.values()))
 
     def _add_privilege(self, role: str, schema: str | None, privilege: str, until: datetime | None) -> None:
         oid = find_grantee(role, self._state)
@@ -113,10 +109,10 @@ class _UsageFinder:
             if role.superuser or self._is_exempt(role.name, schema.name):
                 continue
             until = self._find_end(role.oid, {oid: end for oid, end in users.items() if oid != role.oid})
-            if until is None or until == _NEVER:
+            if until is None or until == NEVER:
                 continue
             # A role that owns nothing when it loses CREATE will not need the privilege.
-            until = min(until, self._find_end(role.oid, creators) or _NEVER)
+            until = min(until, self._find_end(role.oid, creators) or NEVER)
             if role.oid not in users or users[role.oid] < until:
                 source = f"objects that the role may own after {format_timestamp(until)}"
                 yield CreatorUsage(role.name, schema.name, until, source)
@@ -140,9 +136,9 @@ class _UsageFinder:
         if privilege == "USAGE":
             # An earlier run may have granted it for the very purpose at hand.
             holders -= self._affected - {schema.owner}
-        ends = {**dict.fromkeys(holders, _NEVER), **self._privilege_ends[schema.name, privilege]}
+        ends = {**dict.fromkeys(holders, NEVER), **self._privilege_ends[schema.name, privilege]}
         if privilege == "USAGE" and schema.name == "public" and PUBLIC_OID in holders:
-            ends[PUBLIC_OID] = _NEVER  # It has that from the start.
+            ends[PUBLIC_OID] = NEVER  # It has that from the start.
         return ends
 
     def _find_end(self, role: int, holders: _Ends) -> datetime | None:
@@ -153,12 +149,12 @@ class _UsageFinder:
     def _find_groups(self, role: int) -> _Ends:
         """Return until when a role inherits from each role, including itself and PUBLIC."""
         if role not in self._groups:
-            ends = self._groups[role] = {role: _NEVER, PUBLIC_OID: _NEVER}
+            ends = self._groups[role] = {role: NEVER, PUBLIC_OID: NEVER}
             pending = deque([role])
             while pending:
                 member = pending.popleft()
                 for group in self._authority.find_direct_groups(member, "inherit"):
-                    end = min(ends[member], self._membership_ends.get((group, member), _NEVER))
+                    end = min(ends[member], self._membership_ends.get((group, member), NEVER))
                     if group not in ends or ends[group] < end:
                         ends[group] = end
                         pending.append(group)

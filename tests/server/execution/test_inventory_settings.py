@@ -94,6 +94,7 @@ def test_playbook_verifies_the_server_with_ca_cert(server: Cluster, runner: Runn
         for mode in ("prefer", "require"):
             refused = expire(login_host="127.0.0.1", ssl_mode=mode, ca_cert=str(wrong))
             assert refused.status != 0 and "certificate verify failed" in refused.output, refused.output
+            assert "rename it" in refused.output and "disable" not in refused.output
         assert expire(login_host="127.0.0.1", ca_cert=str(right)).status == 0
         # The variable may be meant for a web server.
         assert (

@@ -66,7 +66,7 @@ def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_p
         files.undo.write_text(text, encoding="utf-8")
         by_socket = ("-h", restarted.socket_directory, "-d", "shop", *port)
         assert "may be a copy" in run_psql(files.undo, *by_tcp, *port)
-        assert "may be a copy" in run_psql(files.undo, *by_socket, PGHOSTADDR="127.0.0.1")
+        assert "address has changed" in run_psql(files.undo, *by_socket, PGHOSTADDR="127.0.0.1")
         other_machine = tmp_path / "uname"
         other_machine.write_text("#!/bin/sh\necho production\n", encoding="utf-8")
         other_machine.chmod(0o755)
@@ -74,6 +74,21 @@ def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_p
         assert run_psql(files.undo, *by_socket) == ""
     finally:
         restarted.stop()
+
+
+def test_route_over_loopback_proves_nothing(db: Database, clone: Database, tmp_path: Path) -> None:
+    create_database(db)
+    create_database(clone)
+    files = OutputFiles(tmp_path, "shop")
+    tunnel = {"login_unix_socket": None, "login_host": "127.0.0.1", "login_password": servers.PASSWORD}
+    assert clone.reconcile(GRANT, check=True, login_db="shop", output_dir=files.output_dir, **tunnel).changed
+    # The same local port now leads to the other server.
+    text = files.plan.read_text(encoding="utf-8").replace(str(clone.server.port), str(db.server.port))
+    files.plan.write_text(text, encoding="utf-8")
+    by_tcp = ("-h", "127.0.0.1", "-d", "shop", "-p")
+    errors = run_psql(files.plan, *by_tcp, str(db.server.port))
+    assert "may be a copy" in errors and "Connect with that host" not in errors
+    assert run_psql(files.undo, *by_tcp, str(clone.server.port)) == ""
 
 
 def test_suggested_sql_runs_only_on_its_own_server(db: Database, clone: Database, tmp_path: Path) -> None:

@@ -8,15 +8,17 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+import companions
 import pytest
 
-from tests.support import patches, preludes, servers
+from tests.support import patches, pgbouncer, preludes, servers
+from tests.support.downloads import fetch_or_skip
 from tests.support.harness import MODULE, Background, Cluster, Database, Result, Runner, module_environment, parse
 from tests.support.interference import Proxy
 from tests.support.servers import PASSWORD
@@ -454,6 +456,31 @@ def test_standby_in_a_list_can_be_requested(db: Database, standby: servers.Serve
         options = connect_to_several(standby, db.server, target_session_attrs=kind)
         assert db.reconcile(MANIFEST, check=True, **KEY, **options).server["in_recovery"] is True
     assert db.reconcile(MANIFEST, check=True, **KEY, **connect_to_several(standby, standby)).failed
+    assert "target_session_attrs" in db.reconcile(MANIFEST, check=True, **connect_to_several(standby, standby)).msg
+
+
+@pytest.mark.slow
+def test_list_of_poolers_follows_a_switchover(db: Database, pair: Pair) -> None:
+    """A pooler announces the `in_hot_standby` of its first server connection, even after a promotion."""
+    program = fetch_or_skip(companions.fetch_pgbouncer)
+    promoted, replica = pair.start_standby(name="promoted"), pair.start_standby(name="replica")
+    with ExitStack() as stack:
+        poolers = []
+        for each in (replica, promoted):
+            wait_for_replay(db, each)
+            stack.callback(pair.drop, each)
+            poolers.append(pgbouncer.start(program, each, 5))
+            stack.callback(poolers[-1].stop)
+            with poolers[-1].connect(db.name) as session:
+                session.execute("SELECT")
+        promote(promoted)
+        hosts = {
+            "host": ",".join(str(each.directory) for each in poolers),
+            "port": ",".join(str(each.port) for each in poolers),
+        }
+        options = {"login_unix_socket": None, "login_port": None, "login_password": servers.PASSWORD}
+        result = db.reconcile(MANIFEST, check=True, connect_params=hosts, **KEY, **options)
+        assert not result.failed and result.server["in_recovery"] is False, result
 
 
 def test_run_does_not_continue_on_another_server(db: Database, pair: Pair) -> None:

@@ -23,11 +23,13 @@ class Address(NamedTuple):
         database: The name of the database.
         host: The host name, IP address or socket directory.
         port: The port.
+        is_loopback: Whether the connection uses TCP to this machine, where a tunnel can lead to any server.
     """
 
     database: str
     host: str
     port: int
+    is_loopback: bool = False
 
     def __str__(self) -> str:
         return f"{self.database}@{self.server}"

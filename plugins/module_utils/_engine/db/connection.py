@@ -15,6 +15,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from types import MappingProxyType
 from typing import Any
 
@@ -37,9 +38,9 @@ from .connection_sources import (
     check_writable,
     choose_defaults,
     read_sources,
-    seek_primary,
 )
 from .password_hints import explain_password
+from .primary import ANY_SERVER, asks_for_primary, connect_to_primary
 
 #: The key of the connection options that has ``Request.inventory_ca_cert``.
 INVENTORY_CA_CERT = "inventory_ca_cert"
@@ -227,10 +228,14 @@ def connect(
     if database is not None:
         parameters["dbname"] = database
 
+    target = defaults.get("target_session_attrs", sources["target_session_attrs"])
+    prefers_primary = asks_for_primary(target) or accepts_any_server(parameters, sources)
     try:
-        connection = _open(options, parameters)
-        if not server and accepts_any_server(parameters, sources):
-            connection = _prefer_primary(connection, options, parameters)
+        if prefers_primary and not server:
+            connection = connect_to_primary(partial(_open, options), parameters, target)
+        else:
+            # The first connection has chosen the server, whatever a pooler announces.
+            connection = _open(options, {**parameters, **ANY_SERVER} if prefers_primary else parameters)
     except (psycopg.Error, ValueError, OverflowError) as exc:
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
@@ -267,19 +272,6 @@ def _open(options: Mapping[str, Any], parameters: Mapping[str, Any]) -> Connecti
     parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
     # Transactions are started explicitly, and prepared statements may not survive a pooler.
     return psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
-
-
-def _prefer_primary(connection: Connection, options: Mapping[str, Any], parameters: Mapping[str, Any]) -> Connection:
-    """Replace a connection to a standby if another address of the same host name leads to a primary."""
-    info = connection.info
-    if info.parameter_status("in_hot_standby") != "on" or is_socket(info.host) or info.host == info.hostaddr:
-        return connection
-    try:
-        primary = _open(options, {**parameters, **seek_primary()})
-    except psycopg.Error:
-        return connection
-    connection.close()
-    return primary
 
 
 def _uses_service(options: Mapping[str, Any]) -> bool:
@@ -342,8 +334,12 @@ def is_private(connection: Connection) -> bool:
     host = connection.info.hostaddr or connection.info.host
     if not host or is_socket(host):
         return True
+    return _is_loopback(host)
+
+
+def _is_loopback(address: str) -> bool:
     try:
-        return ipaddress.ip_address(host).is_loopback
+        return ipaddress.ip_address(address).is_loopback
     except ValueError:
         return False
 
@@ -355,4 +351,4 @@ def get_address(connection: Connection, options: Mapping[str, Any]) -> Address:
     # A hostaddr selects the server, whatever the host. That of the connection may only have been looked up.
     if read_sources(build_connection_parameters(options, os.environ))["hostaddr"]:
         host = info.hostaddr or host
-    return Address(info.dbname, host or "local", info.port)
+    return Address(info.dbname, host or "local", info.port, _is_loopback(info.hostaddr))

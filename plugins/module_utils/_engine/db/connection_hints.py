@@ -15,6 +15,8 @@ from ..common.failure import Cause
 
 GRANT_CONNECT = "Have the owner of the database grant CONNECT on it to this login"
 
+NO_PRIMARY = re.compile("server is in hot standby mode|session is read-only")
+
 _REJECTED = "The server rejected this login. Check login_user and login_db, and read the server's log"
 
 #: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
@@ -84,8 +86,9 @@ _HINTS: Sequence[tuple[str, str]] = (
         "Set login_port to a number from 1 to 65535",
     ),
     (
-        r"server is in hot standby mode|session is read-only",
-        "No listed server is a primary. Check login_host, or try again when the failover has finished",
+        NO_PRIMARY.pattern,
+        "No listed server is a primary. Check login_host, or try again when the failover has finished. To read from a"
+        " replica, set target_session_attrs: any in connect_params",
     ),
     (
         r"timeout|timed out|No route to host|unreachable",

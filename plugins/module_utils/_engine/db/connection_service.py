@@ -138,7 +138,15 @@ def _make_error(pgconn: Any, messages: Sequence[str]) -> Exception:
 
 
 def _list_other_servers(pgconn: Any) -> list[tuple[str, str, str]]:
-    """Return the host, address and port of every server but the current one, or none if that cannot be identified."""
+    """Return ``list_servers`` without the current one, or none if that cannot be identified."""
+    servers = list_servers(pgconn)
+    current = ((pgconn.hostaddr or pgconn.host).decode(), pgconn.port.decode() or _DEFAULT_PORT)
+    others = [(host, address, port) for host, address, port in servers if (address or host, port) != current]
+    return others if len(others) < len(servers) else []
+
+
+def list_servers(pgconn: Any) -> list[tuple[str, str, str]]:
+    """Return the host, address and port of every server that a connection's parameters name."""
     columns = [get_parameter(pgconn, name).split(",") for name in _ADDRESS_PARAMETERS]
     count = max(len(column) for column in columns)
     # libpq has checked that the lists match. A single item is either empty, or the port of all hosts.
@@ -152,7 +160,4 @@ def _list_other_servers(pgconn: Any) -> list[tuple[str, str, str]]:
             with suppress(OSError, ValueError):
                 addresses = [str(item[4][0]) for item in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
         servers += [(host, address, port or _DEFAULT_PORT) for address in addresses]
-
-    current = ((pgconn.hostaddr or pgconn.host).decode(), pgconn.port.decode() or _DEFAULT_PORT)
-    others = [(host, address, port) for host, address, port in servers if (address or host, port) != current]
-    return others if len(others) < len(servers) else []
+    return servers

@@ -28,8 +28,8 @@ from .connection_service import read_parameters, start_connecting
 _SETTING = re.compile(r"(?:^|\s)(?:-\w*?c\s*|--)([\w.-]+)=((?:\\.|\S)*)")
 
 CA_CERT_HINT = (
-    "The playbook verifies the server with the variable ca_cert. If that is meant for another service, set sslrootcert"
-    " in connect_params to the server's CA file, or set ssl_mode: disable."
+    "The playbook verifies the server with the variable ca_cert or ssl_rootcert. If that is meant for another service,"
+    " rename it, or set sslrootcert in connect_params to the server's CA file."
 )
 
 _IN_OPTIONS = "in PGOPTIONS, or in the options of connect_params or the service"

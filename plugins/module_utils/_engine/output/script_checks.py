@@ -11,7 +11,6 @@ They follow the rules of ``psql.CHECK_FOR_ERRORS``: no operators, and only quali
 
 from __future__ import annotations
 
-import ipaddress
 import platform
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
@@ -26,8 +25,10 @@ from ..planner.checks.permissions.authority import Authority
 
 _STARTED = "pg_catalog.concat(EXTRACT(epoch FROM pg_catalog.pg_postmaster_start_time()))"
 
-#: The server's own address differs if PGHOSTADDR or a service has overridden psql's host.
-_ROUTE = "pg_catalog.concat(:'HOST', ' ', :'PORT', ' ', pg_catalog.host(pg_catalog.inet_server_addr()), ' ', {})"
+_ROUTE = "pg_catalog.concat(:'HOST', ' ', :'PORT', ' ', {})"
+
+#: It also differs if PGHOSTADDR or a service has overridden psql's host.
+_OWN_ADDRESS = "pg_catalog.concat(pg_catalog.host(pg_catalog.inet_server_addr()))"
 
 _HAS_PRIVILEGES = "pg_catalog.pg_has_role({}, 'USAGE')"
 
@@ -62,32 +63,37 @@ def compose_cluster_check(system_identifier: str) -> str:
 def compose_server_check(address: Address, instance: Instance) -> list[str]:
     """Return the commands that fail on a physical clone, or a standby.
 
-    Until it restarts, the server passes by any route, such as a tunnel. Afterward, psql must reach it as the task did.
+    Until it restarts, the server passes by any route. Afterward, psql must reach it as the task did, which proves
+    nothing if that was over loopback TCP.
     """
+    has_restarted = compose(f"pg_catalog.textne({_STARTED}, {{}})", sql.Literal(instance.started))
+    if address.is_loopback:
+        message = (
+            f"the server at {address.server} has restarted, or a tunnel now leads to another one, and this may be a"
+            " copy. Add -v elsewhere=1 if you mean this server"
+        )
+        return [_compose_refusal(has_restarted, message)]
+
     lines = []
     machine, variable = "", "''"
-    if _is_local(address.host):
-        # On the machine of a clone, the same address leads to that clone.
+    if is_socket(address.host) or address.host == "local":
+        # On the machine of a clone, the same socket leads to that clone.
         lines.append(r"\set machine `uname -n` \\")
         machine, variable = platform.node(), ":'machine'"
-    route = f"{address.host} {address.port} {instance.address} {machine}"
-    condition = compose(
-        f"pg_catalog.textne({_STARTED}, {{}}) AND pg_catalog.textne({_ROUTE.format(variable)}, {{}})",
-        sql.Literal(instance.started),
-        sql.Literal(route),
-    )
+    route = sql.Literal(f"{address.host} {address.port} {machine}")
+    other_route = compose(f"{{}} AND pg_catalog.textne({_ROUTE.format(variable)}, {{}})", has_restarted, route)
     message = (
         f"this script is for the server at {address.server}{machine and ' on '}{machine}, and this may be a copy."
         " Connect with that host and port, or add -v elsewhere=1 if you mean this server"
     )
-    return [*lines, _compose_refusal(condition, message)]
-
-
-def _is_local(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return is_socket(host) or host in ("local", "localhost")
+    other_address = compose(
+        f"{{}} AND pg_catalog.textne({_OWN_ADDRESS}, {{}})", has_restarted, sql.Literal(instance.address)
+    )
+    moved = (
+        f"the server's address has changed from {instance.address or 'a socket'}, so this may be a copy."
+        " Add -v elsewhere=1 if you mean this server"
+    )
+    return [*lines, _compose_refusal(other_route, message), _compose_refusal(other_address, moved)]
 
 
 def compose_login_check(role: str | None) -> str:

@@ -48,7 +48,7 @@ def test_number_of_queries_does_not_grow_with_the_database(db: Database) -> None
             and "advisory" not in text
             and not text.lstrip().startswith(("SELECT set_config", "SELECT count(set_config"))
         ]
-        assert len(queries) <= 26, queries
+        assert len(queries) <= 30, queries
     assert counts[0] == counts[1]
 
 

@@ -23,6 +23,7 @@ from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.read_file import read_regular_file
 from ...module_utils._engine.common.yaml_text import to_yaml
 from ...module_utils._engine.export.checksum import add_checksum, has_checksum, is_unedited
+from .export_layout import restore_layout
 from .files import find_fault, write
 
 #: An export has no passwords, but someone may have added one to the existing file.
@@ -52,7 +53,7 @@ def write_export(
     """
     # No file is written until all are known to be replaceable.
     existing = {path: _read_existing_file(path) for path in files}
-    outdated = [path for path, text in files.items() if text not in (existing[path], add_checksum(existing[path]))]
+    outdated = [path for path, text in files.items() if not _is_current(existing[path], text)]
     _refuse_edited([path for path in outdated if existing[path] and _is_edited(existing[path])])
 
     summary = []
@@ -121,13 +122,21 @@ def _read_existing_file(path: str) -> str:
     return content.decode("utf-8-sig", "replace").replace("\r\n", "\n")
 
 
+def _is_current(text: str, export: str) -> bool:
+    """Return whether a file has the data and the comments of an export, with or without its checksum."""
+    if text == export:
+        return True
+    restored = text if is_unedited(text) else restore_layout(text)
+    return export in (restored, add_checksum(restored))
+
+
 def _is_edited(text: str) -> bool:
     """Return whether a file certainly differs from what an export wrote.
 
     Version 1 of the format has no checksum, so only the layout can show that.
     """
     if has_checksum(text):
-        return not is_unedited(text)
+        return not (is_unedited(text) or is_unedited(restore_layout(text)))
     try:
         manifest = yaml.safe_load(text)
         return not isinstance(manifest, dict) or _COMMENT.sub("", to_yaml(manifest)) != _COMMENT.sub("", text)

@@ -32,6 +32,9 @@ _TYPOGRAPHY = str.maketrans("\u2010\u2011\u2012\u2013\u2014\u2212\u2019", "-----
 #: The wildcards of regular expressions and of LIKE.
 _OTHER_WILDCARD = re.compile(r"\.\*|%\*|%(?![a-z])")
 
+#: The same for roles, where ``ext.*`` and ``*.*`` are patterns for logins such as ``ext.ann``.
+_OTHER_ROLE_WILDCARD = re.compile(r"(?<![^\W_]|\*)\.\*|%\*|%(?![a-z])")
+
 OTHER_OBJECT = "If a different one is meant, remove the name until it exists."
 
 _PASTED_HINT = (
@@ -64,11 +67,12 @@ def check_pasting(path: str, name: str) -> list[Finding]:
     return [Finding(path, message=f"{show_value(name)} {cause}", hint=_PASTED_HINT, code="object_missing")]
 
 
-def list_readings(name: str) -> set[str]:
+def list_readings(name: str, *, is_role: bool = False) -> set[str]:
     """Return the folded names and patterns that a slip can stand for: all of it, and each item if it is a list."""
     folded = _fold(name)
     items = {item.strip(" ;.@" + _QUOTES) for item in (folded, *re.split("[,;]", folded))}
-    patterns = {_OTHER_WILDCARD.sub("*", item.replace("\\", "")) for item in items}
+    wildcard = _OTHER_ROLE_WILDCARD if is_role else _OTHER_WILDCARD
+    patterns = {wildcard.sub("*", item.replace("\\", "")) for item in items}
     return {folded, *items, *(patterns - {"*"})} - {""}
 
 
@@ -101,7 +105,7 @@ class ExistingNames:
     def find_near(self, name: str) -> list[str]:
         """Return the sorted names that a name or pattern would match in any of its ``list_readings``."""
         near: set[str] = set()
-        readings = list_readings(name)
+        readings = list_readings(name, is_role=self._noun == "role")
         for wanted in readings.union(map(self._remove_schema, readings)):
             keys = [key for key in self._by_folded if matches(key, wanted)] if is_pattern(wanted) else [wanted]
             near.update(each for key in keys for each in self._by_folded.get(key, ()))

@@ -23,10 +23,11 @@ def describe_blank(value: Any, option: Option) -> tuple[str, str]:
     if option.get("nonempty"):
         return "must not be empty", "List at least one item. Without this key, more may be covered."
     message = "has no value" if value is None else "must not be empty"
-    if option["type"] == "list":
-        return message, "List its items, or write [] if it has none."
-    if option["type"] == "dict" and "options" not in option:
-        return message, "Write its keys, or {} if it has none."
+    if option["type"] == "list" or (option["type"] == "dict" and "options" not in option):
+        fill, empty = ("List its items", "[]") if option["type"] == "list" else ("Write its keys", "{}")
+        if option.get("required"):
+            return message, f"{fill}, or write {empty} if it has none."
+        return message, f"{fill}, or omit the key to get the default. Write {empty} only if it must have none."
     if option.get("required"):
         return message, "Give it a value."
     return message, "Give it a value, or omit it to get the default."

@@ -129,6 +129,7 @@ def test_execution_environment_example_matches_the_repository() -> None:
 def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) -> None:
     """Run the example project outside AWX, followed by the multi-host example."""
     values: dict[str, Any] = {
+        "awx_job_template_name": "PostgreSQL access",
         "awx_job_template_project": {"name": "Access"},
         "awx_job_template_api_credential": "AWX",
     }

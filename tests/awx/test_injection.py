@@ -33,7 +33,11 @@ PASSWORD = ' an admin\'s "password": {{ not }} {% a %} {# template #}, $HOME ${P
 def credential_type(playbooks: Playbooks) -> dict[str, Any]:
     """Return the role's credential type."""
     made: dict[str, Any] = playbooks.objects(
-        {"awx_job_template_project": {"name": "Access"}, "awx_job_template_api_credential": "AWX"}
+        {
+            "awx_job_template_name": "PostgreSQL access",
+            "awx_job_template_project": {"name": "Access"},
+            "awx_job_template_api_credential": "AWX",
+        }
     )["credential_type"]
     return made
 

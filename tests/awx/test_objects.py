@@ -59,7 +59,11 @@ FULL: dict[str, Any] = {
     "awx_job_template_drift": {"notification_templates_error": ["DBAs"]},
     "awx_job_template_workflow": {"notification_templates_approvals": ["DBAs"]},
 }
-MINIMAL: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}, "awx_job_template_api_credential": "AWX"}
+MINIMAL: dict[str, Any] = {
+    "awx_job_template_name": "PostgreSQL access",
+    "awx_job_template_project": {"name": "Access"},
+    "awx_job_template_api_credential": "AWX",
+}
 
 
 @pytest.fixture(scope="module", params=["minimal", "full"])

@@ -34,6 +34,7 @@ HERE, THERE = "Databases", "Elsewhere"
 
 VALUES: dict[str, Any] = {
     "awx_job_template_organization": HERE,
+    "awx_job_template_name": "PostgreSQL access",
     "awx_job_template_project": {"scm_url": "https://git.example.com/dba/access.git"},
     "awx_job_template_credential_inputs": {
         "host": "db.example.com",

@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from functools import partial
 
 from ...module_utils._engine.common.formatting import show_value
 from ...module_utils._engine.common.near_misses import describe_pasting
@@ -98,12 +99,12 @@ def add_files(
 
     for prefix, documents in documents_by_prefix.items():
         if is_resource(documents[0].content):
-            add_resources(declared, secrets, prefix, documents)
+            declared.pending.append(partial(add_resources, declared, secrets, prefix, documents))
         elif file_format == "pgroles":
             add_pgroles_manifest(declared, secrets, documents[0])
         else:
             _add_native_manifest(declared, secrets, documents[0])
-    check_targets(declared)
+    declared.pending.append(partial(check_targets, declared))
 
 
 def _collect_texts(declared: EntryCollector, files: Sequence[ManifestFile]) -> dict[str, str]:

@@ -50,6 +50,7 @@ def read_declarations(
             _add_inline_part(declared, path, part)
     if files:
         add_files(declared, files, file_format, secrets, all_paths)
+    declared.expand_parts()
     return declared
 
 

@@ -1,6 +1,5 @@
 ---
 awx_job_template_organization: Default
-awx_job_template_name: PostgreSQL access
 
 awx_job_template_execution_environment: {}
 

@@ -21,7 +21,7 @@ argument_specs:
           - The organization that owns the objects. It must already exist.
       awx_job_template_name:
         type: str
-        default: PostgreSQL access
+        required: true
         description:
           - The name of the credential, inventory and workflow, and the prefix of the other names.
           - Run the role again with a different name to create a separate set of objects, for example for another

@@ -102,3 +102,8 @@ def test_playbook_verifies_the_server_with_ca_cert(server: Cluster, runner: Runn
         )
         assert expire(ca_cert=str(wrong)).status == 0
         db.close()
+
+
+def test_invalid_variable_is_named_with_its_source(db: Database, tmp_path: Path) -> None:
+    played = run(db, tmp_path, "apply", statement_timeout="30 seconds")
+    assert played.status != 0 and "The variable statement_timeout is set in the extra variables" in played.output

@@ -126,3 +126,13 @@ def test_result_for_many_objects_stays_small(db: Database) -> None:
     assert strict.counts["grants"]["revoked"] == 5000
     # A few statements name many objects.
     assert len(strict.sql) <= 10
+
+
+@pytest.mark.parametrize("listed", [True, False])
+def test_schema_pattern_counts_toward_the_limit_on_entries(db: Database, listed: bool) -> None:
+    create_tables(db, 200, 0)
+    schemas = [f"s{number}" for number in range(200)] if listed else "s*"
+    tables = {"type": "table", "schema": "s*", "name": [f"t{number}" for number in range(3000)]}
+    grant = {"role": "clerk", "privileges": "SELECT", "if_exists": True, "object": tables}
+    manifest = {"roles": [{"name": "clerk"}], "schemas": [{"name": schemas}], "grants": [grant]}
+    db.fails(manifest, "manifest_invalid", "beyond the limit of 500,000 entries")

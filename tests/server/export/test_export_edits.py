@@ -17,11 +17,17 @@ EDITS: dict[str, Callable[[bytes], bytes]] = {
     "a new section": lambda text: text + b"assertions: [{role: bi, may_not: write}]\n",
     "a changed value": lambda text: text.replace(b"login: true", b"login: false"),
     "a comment on top": lambda text: b"# Reviewed.\n" + text,
+    "a comment on an entry": lambda text: text.replace(b"login: true}", b"login: true} # Ask before removing."),
+    "a comment at the end": lambda text: text + b"# Reviewed.",
+    "a duplicate key": lambda text: text.replace(b"login: true", b"login: false, login: true"),
     "another manifest": lambda _text: b"roles:\n  - name: bi\n",
     "another encoding": lambda text: text.decode().encode("utf-16"),
 }
 CONVERSIONS: dict[str, Callable[[bytes], bytes]] = {
     "none": lambda text: text,
+    "a document marker": lambda text: b"---\n" + text,
+    "a formatter's spaces": lambda text: text.replace(b"{", b"{ ").replace(b"}", b" }").replace(b"  # ", b" # "),
+    "a formatter's lines and quotes": lambda text: text.replace(b"{name: bi, ", b"{\n      name: 'bi',\n      "),
     "a checkout on Windows": lambda text: b"\xef\xbb\xbf" + text.replace(b"\n", b"\r\n"),
 }
 
@@ -53,3 +59,15 @@ def test_edited_file_of_a_database_keeps_all_files_of_the_cluster(db: Database, 
     refused = db.run_export(**options)
     assert refused.failed and str(edited) in refused.msg
     assert b"newcomer" not in (tmp_path / "cluster.yml").read_bytes()
+
+
+def test_formatted_file_with_comments_is_up_to_date(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE bi; CREATE SCHEMA s; ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO bi")
+    file = tmp_path / "access.yml"
+    db.run_export(dest=str(file))
+    header, _, body = file.read_text().partition("\n")
+    assert " # " in body
+    file.write_text(f"{header}\n---\n{body.replace('{', '{ ').replace('}', ' }')}\n")
+    assert not db.run_export(dest=str(file)).changed
+    file.write_text(file.read_text().replace(" # ", " # Not "))
+    assert db.run_export(dest=str(file)).failed

@@ -167,3 +167,9 @@ def test_near_miss_among_the_databases_does_not_delay_an_expiry(db, others):
     result = db.reconcile(manifest, exclude_databases=[other.upper()], **options)
     assert result.failed and result.cause == "object_missing", result
     assert db.members("bi") == set()
+
+
+def test_pattern_for_dotted_logins_is_no_near_miss(db):
+    db.sql("CREATE ROLE extractor; CREATE ROLE app_reader")
+    db.converge({"ignore_roles": ["*.*", "ext.*"], "roles": [{"name": "kiosk"}]})
+    db.fails({"ignore_roles": "app_.*"}, "object_missing", "app_reader")

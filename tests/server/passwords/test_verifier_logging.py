@@ -58,7 +58,7 @@ def test_recorded_verifier_is_refused_until_the_grant(db: Database, setting: str
     # A debug message quotes the statement only if one happens to arise.
     assert is_recorded(db) or "debug" in setting
 
-    assert "GRANT SET ON PARAMETER" in refused.suggested_sql
+    assert ("ALTER ROLE" if setting == TRACK_ALL else "GRANT SET ON PARAMETER") in refused.suggested_sql
     paste(db, refused)
     assert db.reconcile(declare_password("another-password-for-it"), **admin).changed
     assert not is_recorded(db)
@@ -125,3 +125,11 @@ def test_reviewer_sees_the_settings_of_the_admin_login(db: Database) -> None:
     assert would_fail()
     db.sql("REVOKE USAGE ON LANGUAGE plpgsql FROM reviewer; GRANT USAGE ON LANGUAGE plpgsql TO adm")
     assert not would_fail()
+
+
+def test_query_store_of_azure_counts_as_recording(db: Database) -> None:
+    admin = {**db.create_admin(), **KEY}
+    configure(db, "pg_qs.query_capture_mode = 'all'")
+    db.fails(MANIFEST, "insufficient_privilege", "pg_qs.query_capture_mode would record", **admin)
+    configure(db, "pg_qs.track_utility = off")
+    assert db.reconcile(MANIFEST, **admin).changed

@@ -21,6 +21,7 @@ from tests.support.harness import UNCONNECTED, Database
 from tests.support.interference import holder
 from tests.support.output_files import OutputFiles
 from tests.support.scripts import find_differences, read_access, read_not_undone
+from tests.support.state_store import AdminLogin
 from tests.support.summaries import list_lines
 
 ROLES = "CREATE ROLE app; CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION app; GRANT ALL ON SCHEMA s TO old"
@@ -274,3 +275,23 @@ def test_enforce_owner_requires_an_owner_and_a_name(db: Database) -> None:
     schemas = "schemas: [{name: s, enforce_owner: true}, {name: 't*', owner: app, enforce_owner: true}]"
     db.rejects("schemas: [{name: s, keep_owner: t}]", "keep_owner: requires owner")
     db.rejects(schemas, "requires owner", "is not allowed for a pattern")
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("source", ["s.remote", "s.parent"])
+@pytest.mark.parametrize("mapped", ["keeper", "PUBLIC"])
+def test_view_of_a_foreign_table_needs_a_user_mapping(
+    db: Database, admin_login: AdminLogin, source: str, mapped: str
+) -> None:
+    db.sql(
+        "CREATE ROLE keeper; CREATE ROLE former IN ROLE keeper; CREATE SCHEMA s AUTHORIZATION keeper",
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w; CREATE USER MAPPING FOR former SERVER far",
+        "CREATE TABLE s.parent (id int); CREATE FOREIGN TABLE s.remote () INHERITS (s.parent) SERVER far",
+        f"CREATE VIEW s.rates AS TABLE {source}; ALTER VIEW s.rates OWNER TO former",
+        "ALTER TABLE s.parent OWNER TO keeper; ALTER TABLE s.remote OWNER TO keeper",
+    )
+    admin = admin_login("keeper", "former")
+    manifest = {"schemas": [{"name": "s", "owner": "keeper", "enforce_owner": True}]}
+    db.fails(manifest, "unsafe_plan", "s.rates", 'no user mapping for server "far"', check_too=False, **admin)
+    db.sql(f"CREATE USER MAPPING FOR {mapped} SERVER far")
+    assert db.reconcile(manifest, **admin).changed

@@ -109,3 +109,12 @@ def test_shared_objects_of_other_owners_are_reported(db: Database) -> None:
     words = ["pg_default", "plpgsql", "5", "w", "postgres", "work_mem"]
     result = db.fails("" + format_grants(*entries), "insufficient_privilege", *words, login_user="ex")
     assert len(result.problems) == len(entries)
+
+
+def test_connect_that_public_has_needs_no_superuser(db: Database) -> None:
+    admin = db.create_admin()
+    entry = {"role": "reader", "privileges": "CONNECT", "object": {"type": "database", "name": "postgres"}}
+    manifest = {"roles": [{"name": "reader", "login": True}], "grants": [entry]}
+    assert db.converge(manifest, **admin).find_skipped(reason="public_has_it", role="reader")
+    refused = db.reconcile({**manifest, "grants": [{**entry, "exclusive": True}]}, **admin)
+    assert 'GRANT CONNECT ON DATABASE "postgres" TO "reader"' in refused.suggested_sql

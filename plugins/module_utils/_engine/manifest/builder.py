@@ -72,9 +72,11 @@ class Builder:
         self._directory_users: set[str | None] = set()
 
     def add_sections(self, fields: Fields) -> None:
-        """Add all sections of a manifest part."""
-        if not self._declared.admit(measure_sections(fields)):
-            return
+        """Measure a manifest part, and leave its sections for ``EntryCollector.expand_parts``."""
+        if self._declared.admit(measure_sections(fields)):
+            self._declared.pending.append(lambda: self._expand_sections(fields))
+
+    def _expand_sections(self, fields: Fields) -> None:
         self._declared.incomplete_sections |= fields.invalid
         for key in ("default_owner", "role_pattern"):
             if fields[key] is not None:

@@ -41,6 +41,38 @@ class Expansion(NamedTuple):
     width: int = 1
 
 
+class Excess(NamedTuple):
+    """The entry with which a manifest exceeds a limit, and the message for it."""
+
+    path: str
+    message: str
+
+
+class Tally:
+    """Adds up the expansions of one manifest."""
+
+    def __init__(self) -> None:
+        self._entries = 0
+        self._combinations = 0
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the sum is beyond a limit."""
+        return self._entries > MAX_ENTRIES or self._combinations > MAX_COMBINATIONS
+
+    def add(self, expansions: Iterable[Expansion]) -> Excess | None:
+        """Add expansions up to the first that exceeds a limit, and return that."""
+        for path, entries, width in expansions:
+            self._entries += entries
+            self._combinations += entries * width
+            if self.is_exceeded:
+                limit = f"{MAX_COMBINATIONS:,} combinations of roles, objects and columns"
+                if self._entries > MAX_ENTRIES:
+                    limit = f"{MAX_ENTRIES:,} entries"
+                return Excess(path, f"expands the manifest beyond the limit of {limit}")
+        return None
+
+
 def measure_sections(fields: Fields) -> Iterator[Expansion]:
     """Yield the expansion of each entry with lists in a manifest part, without expanding any."""
     for entry in fields.elements("schemas"):

@@ -28,6 +28,7 @@ def build_policy(sections: Mapping[str, Any]) -> Policy:
     """
     declared = EntryCollector()
     add_sections(declared, sections, path="")
+    declared.expand_parts()
     policy = expand(declared)
     if declared.report.problems:
         raise ManifestInvalid(declared.report.problems)
@@ -35,7 +36,7 @@ def build_policy(sections: Mapping[str, Any]) -> Policy:
 
 
 def add_sections(declared: EntryCollector, sections: Mapping[str, Any], path: str) -> None:
-    """Validate a dict of sections, and add its entries to ``declared``.
+    """Validate a dict of sections, and make it a pending part of ``declared``.
 
     Args:
         declared: Receives the entries and the problems.

@@ -124,6 +124,24 @@ class SubscribedTable(NamedTuple):
     owner: int
 
 
+class ForeignView(NamedTuple):
+    """A view or materialized view that reads a foreign table through its owner's user mapping.
+
+    Attributes:
+        label: Its qualified name.
+        oid: Its OID.
+        owner: The OID of its owner.
+        server: The name of the foreign server.
+        mapped: The OIDs of the roles that have a user mapping for that server, with 0 for PUBLIC.
+    """
+
+    label: str
+    oid: int
+    owner: int
+    server: str
+    mapped: list[int]
+
+
 class StrayObjects(NamedTuple):
     """The objects of one role in a schema for which the manifest declares another owner.
 

@@ -21,7 +21,7 @@ from ..catalog.cluster import read_cluster
 from ..catalog.default_acls import query_default_acls
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
-from ..catalog.owners import read_owned_objects, read_shared_objects, read_subscribed_tables
+from ..catalog.owners import read_foreign_views, read_owned_objects, read_shared_objects, read_subscribed_tables
 from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -211,6 +211,7 @@ def _read_dependencies(db: Database, database: str, roles: Sequence[RoleRef], po
         snapshot,
         role_dependencies=exclude_shared_objects(dependencies, database),
         subscribed_tables=read_subscribed_tables(db.connection),
+        foreign_views=read_foreign_views(db.connection),
     )
 
 

@@ -23,8 +23,9 @@ def describe_blank(value: Any, option: Option) -> tuple[str, str]:
     if option.get("nonempty"):
         return "must not be empty", "List at least one item. Without this key, more may be covered."
     message = "has no value" if value is None else "must not be empty"
-    if option["type"] == "list" or (option["type"] == "dict" and "options" not in option):
-        fill, empty = ("List its items", "[]") if option["type"] == "list" else ("Write its keys", "{}")
+    is_list = option["type"] == "list"
+    if is_list or (option["type"] == "dict" and "options" not in option):
+        fill, empty = ("List its items", "[]") if is_list else ("Write its keys", "{}")
         if option.get("required"):
             return message, f"{fill}, or write {empty} if it has none."
         return message, f"{fill}, or omit the key to get the default. Write {empty} only if it must have none."

@@ -16,6 +16,7 @@ from ...common.findings import Finding, join_names
 from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
+from ...manifest.limits import SPLIT_HINT, Expansion, Tally
 from ...model.desired_state import DesiredState
 from ...model.not_read import require
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
@@ -27,7 +28,8 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
     """Return the desired state in which each schema pattern is replaced with the schemas that it matches.
 
     Raises:
-        Failure: A profile would generate a role that another entry or another schema already defines.
+        Failure: A profile would generate a role that another entry or another schema already defines, or the
+            result would exceed the limits.
     """
     desired = DesiredState.from_policy(policy)
     if not has_schema_patterns(desired):
@@ -83,6 +85,7 @@ class _PatternExpander:
     def expand(self, snapshot: Snapshot) -> DesiredState:
         """Return the desired state without patterns."""
         desired = self._desired
+        self._check_size()
         roles = self._expand_roles()
         grants: list[GrantEntry] = []
         for entry in desired.grants:
@@ -109,6 +112,20 @@ class _PatternExpander:
             unreached_entries=tuple(self._list_unreached(snapshot)),
             warnings=tuple(warnings),
         )
+
+    def _check_size(self) -> None:
+        """Raise Failure if the patterns would expand the manifest beyond its limits."""
+        desired = self._desired
+        sizes = [
+            (each.source, _get_schema_name(each), len(each.roles) * (len(each.columns) or 1)) for each in desired.grants
+        ]
+        sizes += [(each.source, each.schema, 1) for each in desired.default_privileges]
+        expansions = (
+            Expansion(source, len(self._match_managed(str(schema), source)) if is_pattern(schema) else 1, width)
+            for source, schema, width in sizes
+        )
+        if excess := Tally().add(expansions):
+            raise as_failure([Finding(path=excess.path, message=excess.message, hint=SPLIT_HINT)])
 
     def _add_matching_schemas(self, pattern: str, schema: DesiredSchema, known_schemas: Sequence[str]) -> None:
         names = [name for name in known_schemas if matches(name, pattern)]

@@ -19,7 +19,7 @@ from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
 from ...catalog.objects import query_foreign_tables, query_has_user_objects, query_objects
-from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
+from ...catalog.owners import ExpectedOwner, query_stray_objects, read_foreign_views, read_subscribed_tables
 from ...catalog.row_sources import query_row_sources
 from ...catalog.schemaless import query_schemaless_objects, query_schemaless_objects_with_acl
 from ...catalog.triggers import query_triggers
@@ -151,7 +151,9 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
 
     enforced = {expected.schema for expected in expected_owners if expected.enforced}
     if any(stray.schema in enforced for stray in strays):
-        snapshot = replace(snapshot, subscribed_tables=read_subscribed_tables(connection))
+        snapshot = replace(
+            snapshot, subscribed_tables=read_subscribed_tables(connection), foreign_views=read_foreign_views(connection)
+        )
     if options.planning.policy.mode == "authoritative":
         snapshot = _add_role_dependencies(connection, desired, snapshot)
 
@@ -234,4 +236,9 @@ def _add_role_dependencies(connection: Connection, desired: DesiredState, snapsh
         if retirement.destroys and oid is not None:
             losing_objects.append(oid)
     dependencies = read_role_dependencies(connection, retired, losing_objects)
-    return replace(snapshot, role_dependencies=dependencies, subscribed_tables=read_subscribed_tables(connection))
+    return replace(
+        snapshot,
+        role_dependencies=dependencies,
+        subscribed_tables=read_subscribed_tables(connection),
+        foreign_views=read_foreign_views(connection),
+    )

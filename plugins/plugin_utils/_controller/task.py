@@ -194,7 +194,7 @@ class ControllerTask:
         try:
             policies = self.compile_manifests()
         except ManifestInvalid as invalid:
-            raise ManifestInvalid([*invalid.problems, *problems]) from None
+            raise ManifestInvalid([*invalid.problems, *problems], invalid.note) from None
         if problems:
             raise ManifestInvalid(problems)
 

@@ -27,7 +27,7 @@ from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.cluster_manifest import ClusterManifest
 from ...module_utils._engine.validation.blanks import is_blank
 from .file_reader import ManifestFile
-from .foreign.advice import add_note_to_problems
+from .foreign.advice import NOTE
 from .shared_roles import merge_roles, move_roles_to_cluster
 from .sources import read_declarations
 
@@ -141,4 +141,4 @@ def _raise_problems(declarations: Iterable[EntryCollector]) -> None:
         problems += declared.report.problems
         formats.update(declared.formats.values())
     if problems:
-        raise ManifestInvalid(add_note_to_problems(problems) if formats else problems)
+        raise ManifestInvalid(problems, note=NOTE if formats else "")

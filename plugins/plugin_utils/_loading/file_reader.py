@@ -19,8 +19,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Callable
 
+from ...module_utils._engine.common.expansion import SPLIT_HINT
 from ...module_utils._engine.common.read_file import MAX_FILE_SIZE, is_inside
-from ...module_utils._engine.manifest.limits import SPLIT_HINT
 from ...module_utils._engine.manifest.spec import SECTIONS
 
 #: A directory can hold the manifests of many databases.

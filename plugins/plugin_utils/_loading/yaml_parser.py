@@ -16,8 +16,9 @@ from typing import Any
 
 import yaml
 
+from ...module_utils._engine.common.expansion import SPLIT_HINT
 from ...module_utils._engine.common.text_checks import TEMPLATE
-from ...module_utils._engine.manifest.limits import MAX_DEPTH, MAX_VALUES, SPLIT_HINT
+from ...module_utils._engine.manifest.limits import MAX_DEPTH, MAX_VALUES
 from ...module_utils._engine.validation.report import Report
 from .file_reader import ENCODING_HINT, JSON_START
 from .yaml_nodes import TEMPLATE_HINT

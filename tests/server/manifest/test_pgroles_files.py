@@ -347,3 +347,8 @@ def test_advice_says_where_a_refused_key_belongs(db: Database, tmp_path: Path) -
     result = db.reconcile([write_file(tmp_path, "roles.yaml", text)], check=True, **K)
     assert "exclusive: true" in "\n".join(result.summary + result.warnings)
     assert "inline manifest" in result.summary[-1] and "ensure: absent" in result.summary[-1]
+
+
+def test_error_in_a_file_says_where_native_keys_belong(db: Database, tmp_path: Path) -> None:
+    result = db.reconcile([write_file(tmp_path, "roles.yaml", "roles: [{name: app, groups: [readers]}]")], **K)
+    assert "Write member_of." in result.msg and result.msg.count("in an inline manifest") == 1

@@ -290,7 +290,9 @@ def test_view_of_a_foreign_table_needs_a_user_mapping(
         f"CREATE VIEW s.rates AS TABLE {source}; ALTER VIEW s.rates OWNER TO former",
         "ALTER TABLE s.parent OWNER TO keeper; ALTER TABLE s.remote OWNER TO keeper",
     )
-    admin = admin_login("keeper", "former")
+    admin = admin_login()
+    if admin:
+        db.sql("GRANT keeper, former TO adm")
     manifest = {"schemas": [{"name": "s", "owner": "keeper", "enforce_owner": True}]}
     db.fails(manifest, "unsafe_plan", "s.rates", 'no user mapping for server "far"', check_too=False, **admin)
     db.sql(f"CREATE USER MAPPING FOR {mapped} SERVER far")

@@ -293,17 +293,20 @@ def _move_hint_to_own_line(text: str, problem: Finding) -> str:
     return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(str(problem.hint))}"
 
 
-def as_failure(problems: Sequence[Finding], plan: Sequence[str] | None = None, code: str | None = None) -> Failure:
+def as_failure(
+    problems: Sequence[Finding], plan: Sequence[str] | None = None, code: str | None = None, note: str = ""
+) -> Failure:
     """Return one failure for several problems.
 
     Args:
         problems: At least one problem. Duplicates are dropped.
         plan: The planned statements, if planning had finished.
         code: The error code. The default is the code of the first problem.
+        note: A sentence that ends the message.
     """
     distinct = list(dict.fromkeys(problems))
     lines = summarize_problems(distinct)
-    return Failure(code or distinct[0].code, lines[0], problems=distinct, plan=plan, more=lines[1:])
+    return Failure(code or distinct[0].code, lines[0], problems=distinct, plan=plan, more=lines[1:], note=note)
 
 
 def internal_failure(exc: Exception, applied: str = "Nothing was applied. ") -> Failure:

@@ -143,9 +143,12 @@ def join_lines(text: str) -> str:
 def classify(message: str) -> tuple[str, Cause]:
     """Return the error code and the cause for a message from libpq."""
     pattern = next((pattern for pattern, _hint in _HINTS if re.search(pattern, message)), "")
+    code = "connection_failed"
+    cause = Cause.MISSING_DATABASE if "no such database" in pattern else Cause.UNREACHABLE
     if any(word in pattern for word in _REFUSED):
-        return "authentication_failed", Cause.REJECTED
-    return "connection_failed", Cause.MISSING_DATABASE if "no such database" in pattern else Cause.UNREACHABLE
+        code = "authentication_failed"
+        cause = Cause.REJECTED
+    return code, cause
 
 
 def find_hint(message: str, user: str = "") -> str:

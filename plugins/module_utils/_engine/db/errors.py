@@ -29,7 +29,7 @@ def errors_as_failures() -> Iterator[None]:
     except Interrupted as interrupted:
         raise interrupted.failure from None
     except ManifestInvalid as invalid:
-        raise as_failure(invalid.problems, code=invalid.code) from None
+        raise as_failure(invalid.problems, code=invalid.code, note=invalid.note) from None
     except RecursionError:
         raise as_failure([Finding(message="the task's options are nested too deeply")]) from None
     except Exception as bug:

@@ -16,14 +16,18 @@ from contextlib import suppress
 from typing import Any
 
 from ..common.driver import Connection, psycopg
-from ..common.failure import Cause
+from ..common.failure import Cause, Failure
+from .batch import close
 from .connection_hints import NO_PRIMARY, classify
 from .connection_service import list_servers, start_connecting
+from .queries import fetch
+from .settings import ConnectionSettings
+from .transaction import Transaction, rolled_back_on_exit
 
 #: The query that rules out a server, for each value of ``target_session_attrs`` that asks for a primary.
 _IS_UNSUITABLE = {
-    "primary": "SELECT pg_catalog.pg_is_in_recovery()",
-    "read-write": "SELECT pg_catalog.current_setting('transaction_read_only')::pg_catalog.bool",
+    "primary": "SELECT pg_is_in_recovery()",
+    "read-write": "SELECT pg_is_in_recovery() OR current_setting('default_transaction_read_only')::bool",
 }
 
 ANY_SERVER = {"target_session_attrs": "any"}
@@ -75,8 +79,9 @@ def _list_servers(parameters: Mapping[str, Any]) -> list[tuple[str, str, str]]:
 
 def _keep_if_suitable(connection: Connection, query: str) -> Connection | None:
     """Return the connection, or close it. A pooler accepts a login even if its server is down."""
-    with suppress(psycopg.Error):
-        if connection.execute(query).fetchone() == (False,):
+    with suppress(Failure), rolled_back_on_exit(connection, read_only=True):
+        Transaction(connection, ConnectionSettings(check_mode=True), read_only=True)
+        if fetch(connection, [(query, ())]) == [[(False,)]]:
             return connection
-    connection.close()
+    close(connection)
     return None

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
+from ..common.expansion import Expansion
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
 from ..common.privileges import KINDS, is_predefined
@@ -21,7 +22,6 @@ from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
 from ..validation.grants import check_grants
 from .declarations import Binding, EntryCollector, Profile
-from .limits import Expansion
 from .passwords import add_passwords
 from .policy_checks import check_memberships, check_retirements, describe_reserved_role
 from .spec import DEFAULT_ROLE_PATTERN

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from math import prod
-from typing import NamedTuple
 
+from ..common.expansion import Expansion
 from ..validation.fields import Fields
 
 #: The keys, scalars, lists and dicts in all files of one manifest. A grant of one privilege on one table has 13.
@@ -20,57 +20,6 @@ MAX_DEPTH = 100
 
 #: The number of values that a file's aliases may add. A few lines of nested aliases can otherwise exhaust any memory.
 MAX_ALIASED_VALUES = 500_000
-
-MAX_ENTRIES = 500_000
-MAX_COMBINATIONS = 5_000_000
-
-SPLIT_HINT = "Use patterns, profiles and groups instead of listing every name, or split the manifest by database."
-
-
-class Expansion(NamedTuple):
-    """What an entry expands to.
-
-    Attributes:
-        path: The entry's source location.
-        entries: The number of records, such as a membership or a grant on one object.
-        width: The number of combinations of names that each record keeps as lists, such as grantees and columns.
-    """
-
-    path: str
-    entries: int
-    width: int = 1
-
-
-class Excess(NamedTuple):
-    """The entry with which a manifest exceeds a limit, and the message for it."""
-
-    path: str
-    message: str
-
-
-class Tally:
-    """Adds up the expansions of one manifest."""
-
-    def __init__(self) -> None:
-        self._entries = 0
-        self._combinations = 0
-
-    @property
-    def is_exceeded(self) -> bool:
-        """Whether the sum is beyond a limit."""
-        return self._entries > MAX_ENTRIES or self._combinations > MAX_COMBINATIONS
-
-    def add(self, expansions: Iterable[Expansion]) -> Excess | None:
-        """Add expansions up to the first that exceeds a limit, and return that."""
-        for path, entries, width in expansions:
-            self._entries += entries
-            self._combinations += entries * width
-            if self.is_exceeded:
-                limit = f"{MAX_COMBINATIONS:,} combinations of roles, objects and columns"
-                if self._entries > MAX_ENTRIES:
-                    limit = f"{MAX_ENTRIES:,} entries"
-                return Excess(path, f"expands the manifest beyond the limit of {limit}")
-        return None
 
 
 def measure_sections(fields: Fields) -> Iterator[Expansion]:

@@ -18,7 +18,6 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, Finding, join_names
 from ..db.driver_check import require_psycopg
-from ..manifest.passwords import requires_password
 from ..model.changes import select_sent_passwords
 from ..model.parts import CLUSTER
 from ..planner.diff.roles.passwords import get_declared_passwords
@@ -79,9 +78,12 @@ class ReconcileTask(WritingTask):
 
     def _warn_about_skipped_passwords(self) -> None:
         """Warn if the task has no ``passwords``, so that "no changes" does not pass for a rotation."""
-        roles = self.runs[0].policy.roles.values()
+        main = self.runs[0].main
+        roles = () if main is None else main.desired.roles.values()
         names = sorted(
-            role.name for role in roles if requires_password(role) and role.password is None and not role.login_disabled
+            role.name
+            for role in roles
+            if role.managed_password and not (role.password or role.expired or role.login_disabled)
         )
         if names:
             message = f"logins with managed_password were skipped, because passwords is not set: {join_names(names)}"

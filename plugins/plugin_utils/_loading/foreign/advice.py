@@ -8,22 +8,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
-
-from ....module_utils._engine.common.findings import Finding
 
 NOTE = (
     "Hints name the keys of native manifests. Put those that your files' format lacks in an inline manifest next to"
     " the files. In a pgroles file, state: absent is ensure: absent."
 )
-
-
-def add_note_to_problems(problems: Sequence[Finding]) -> list[Finding]:
-    """Return the problems of a manifest, with the note after the first hint."""
-    first = next((problem for problem in problems if problem.hint), None)
-    return [replace(each, hint=f"{each.hint} {NOTE}") if each is first else each for each in problems]
 
 
 def add_note_to_result(result: dict[str, Any]) -> dict[str, Any]:

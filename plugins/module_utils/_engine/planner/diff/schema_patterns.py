@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from ...common.expansion import SPLIT_HINT, Expansion, Tally
 from ...common.failure import as_failure
 from ...common.findings import Finding, join_names
 from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
-from ...manifest.limits import SPLIT_HINT, Expansion, Tally
 from ...model.desired_state import DesiredState
 from ...model.not_read import require
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings

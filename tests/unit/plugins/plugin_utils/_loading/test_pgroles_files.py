@@ -20,7 +20,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.advice import NOTE
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 
@@ -478,8 +477,3 @@ def test_unsupported_format_is_refused(tmp_path: Path, text: str, key: str) -> N
     messages = found(tmp_path, text)
     assert list(messages) == [f"a.yml: {key}"]
     assert "are not supported" in messages[f"a.yml: {key}"]
-
-
-def test_hint_for_an_unknown_key_says_where_its_advice_belongs(tmp_path: Path) -> None:
-    problem = "".join(found(tmp_path, "roles: [{name: app, groups: [readers]}]").values())
-    assert problem.endswith(f"Write member_of. {NOTE}")

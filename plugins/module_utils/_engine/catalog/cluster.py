@@ -18,6 +18,7 @@ from ..common.failure import Failure
 from ..common.findings import Finding
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
+from ..db.batch import get_channel
 from ..db.database import Database
 from ..db.queries import (
     EXPLODED,
@@ -79,8 +80,17 @@ SELECT current_setting('server_version'),
        END
 """
 
+# Background processes are counted too, which errs on the safe side. reserved_connections is new in PostgreSQL 16.
+_FREE_SLOTS = """(
+    SELECT least(current_setting('max_connections')::int4 - current_setting('superuser_reserved_connections')::int4
+                 - coalesce(current_setting('reserved_connections', true)::int4, 0) - count(*),
+                 (SELECT nullif(rolconnlimit, -1) FROM pg_roles WHERE rolname = session_user AND NOT rolsuper)
+                 - count(*) FILTER (WHERE usename = session_user))
+    FROM pg_stat_activity
+)"""
+
 _IDENTITY = f"""
-SELECT datname, oid::int8, {_CLOCK}, {_INSTANCE} FROM pg_database WHERE datname = current_database()
+SELECT datname, oid::int8, {_CLOCK}, {_INSTANCE}, {_FREE_SLOTS} FROM pg_database WHERE datname = current_database()
 """
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
@@ -370,7 +380,8 @@ def read_identity(db: Database, read_first: Callable[[Connection], None] = lambd
         read_first(db.connection)
         (row,), identifier_rows = fetch(db.connection, [(_IDENTITY, ()), SYSTEM_IDENTIFIER])
     system_identifier = identifier_rows[0][0] if identifier_rows else ""
-    database, database_oid, clock, instance = row
+    database, database_oid, clock, instance, free_slots = row
+    get_channel(db.connection).free_slots = free_slots
     return Identity(system_identifier, database, database_oid, from_microseconds(clock), Instance(*instance))
 
 

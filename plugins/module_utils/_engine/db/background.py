@@ -12,12 +12,6 @@ import threading
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-#: How many databases a task visits at a time. Each takes a connection slot that applications may need.
-MAX_VISITS = 4
-
-#: The seconds after which the server has released the slot of a closed connection.
-SLOT_DELAY = 0.5
-
 _Value = TypeVar("_Value")
 
 

@@ -48,6 +48,7 @@ class Channel:
         is_rolling_back: Whether the response to a ROLLBACK is yet to be read.
         has_begun: Whether the server has confirmed the beginning of the latest transaction.
         is_pooled: Whether that transaction ran through a connection pooler.
+        free_slots: How many more connections the server and the login allowed when this one was identified.
         privileges: The privileges for restricted queries that the latest transaction had when it began. Until then,
             they are those of the connection from which this one was opened.
     """
@@ -56,6 +57,7 @@ class Channel:
     is_rolling_back: bool = False
     has_begun: bool = False
     is_pooled: bool = False
+    free_slots: int = 0
     privileges: frozenset[str] = frozenset()
 
 

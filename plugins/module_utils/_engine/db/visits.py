@@ -19,11 +19,18 @@ from typing import Any, Generic, TypeVar
 
 from ..common.driver import Connection
 from ..common.failure import Failure
-from .background import MAX_VISITS, SLOT_DELAY, Background
+from .background import Background
+from .batch import get_channel
 from .database import Database
 from .errors import errors_as_failures
 from .journal import Journal
 from .signals import Interrupted
+
+#: How many databases a task visits at a time, depending on the free connection slots.
+MIN_VISITS, MAX_VISITS = 4, 24
+
+#: The seconds after which the server has released the slot of a closed connection.
+_SLOT_DELAY = 0.5
 
 #: How often the main thread looks for a signal and updates the progress report, in seconds.
 _POLL_INTERVAL = 0.05
@@ -113,6 +120,16 @@ class Visit(Generic[_Value]):
             Background(canceler.cancel)
 
 
+def count_slots(leader: Database) -> int:
+    """Return how many visits may run at a time.
+
+    Beyond the minimum, they take a quarter of the free slots. Each can briefly need a second one, and applications must
+    find the rest. A pooler has limits of its own, which the server does not know.
+    """
+    channel = get_channel(leader.connection)
+    return MIN_VISITS if channel.is_pooled else min(max(channel.free_slots // 4, MIN_VISITS), MAX_VISITS)
+
+
 def read_in_each(
     leader: Database, names: Sequence[str], function: Callable[[Connection], _Value]
 ) -> dict[str, _Value | Failure]:
@@ -148,7 +165,7 @@ def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_V
     """
     journal = leader.journal
     try:
-        run_visits(journal, leader, visits)
+        run_visits(journal, leader, visits, count_slots(leader))
     finally:
         journal.signals.resume()
     for visit in visits:
@@ -156,7 +173,7 @@ def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_V
     return [visit.result for visit in visits if visit.result is not None]
 
 
-def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]]) -> None:
+def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]], slots: int) -> None:
     """Perform the visits, of which a connection limit only lowers the number that run at a time.
 
     Signals are deferred from here on, until the caller resumes them. After one has arrived, no further commit begins,
@@ -166,6 +183,7 @@ def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]])
         journal: The task's journal.
         leader: The connection of the cluster part, used to check whether the server is still reachable.
         visits: The visits, which start in this order.
+        slots: How many may run at a time.
 
     Raises:
         Failure: The server is no longer reachable. At least one visit has failed because of that.
@@ -173,17 +191,17 @@ def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]])
     with suppress(Interrupted):
         journal.signals.defer()
     positions = {visit: f"{number} of {len(visits)}" for number, visit in enumerate(visits, 1)}
-    run = partial(_run_in_threads, journal, positions)
+    run = partial(_run_in_threads, journal, positions, slots)
     run(visits)
     for visit in visits:
         if journal.signals.failure is None and visit.may_succeed_alone:
             run([visit])
         if journal.signals.failure is None and visit.lacks_connection:
-            time.sleep(SLOT_DELAY)
+            time.sleep(_SLOT_DELAY)
             run([visit])
         if journal.signals.failure is None and visit.lacks_connection:
             # If the server is gone, each database would wait for its own timeouts.
-            time.sleep(SLOT_DELAY)
+            time.sleep(_SLOT_DELAY)
             login = Background(leader.reconnect)
             while journal.signals.failure is None and not login.wait(_POLL_INTERVAL):
                 pass
@@ -192,9 +210,11 @@ def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]])
     journal.activity.follow(None, "")
 
 
-def _run_in_threads(journal: Journal, positions: Mapping[Visit[Any], str], visits: Sequence[Visit[Any]]) -> None:
+def _run_in_threads(
+    journal: Journal, positions: Mapping[Visit[Any], str], count: int, visits: Sequence[Visit[Any]]
+) -> None:
     """Perform visits until none is left, a signal arrives, or each slot has failed to connect."""
-    slots = threading.Semaphore(MAX_VISITS)
+    slots = threading.Semaphore(count)
     waiting = deque(visits)
     running: dict[Visit[Any], Background[None]] = {}
 

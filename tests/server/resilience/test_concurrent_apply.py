@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import signal
 import subprocess
+import time
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -23,7 +24,7 @@ from tests.support.harness import (
     parse,
 )
 from tests.support.output_files import OutputFiles
-from tests.support.state_store import SOON, wait_until
+from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries, wait_until
 from tests.support.summaries import grant
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
 
@@ -153,12 +154,11 @@ def test_other_modules_read_concurrently_and_within_a_connection_limit(tenants: 
     assert result[key] == expected[key] and "t_c" in str(result[key])
 
 
-def test_databases_that_write_to_the_store_are_applied_in_order(tenants: Tenants) -> None:
+def test_databases_that_write_to_the_store_wait_only_for_its_creation(tenants: Tenants) -> None:
     hold_up(tenants, "t_b")
     run = start(tenants, {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]})
     wait_for_locks_in(tenants.db, "t_b")
-    assert tenants.select(CAN_READ) == ["t_a"]
-    # A failure does not hold up the next one.
+    wait_until(lambda: tenants.select(CAN_READ) == ["t_a", "t_c"])
     tenants.db.sql(TERMINATE_WAITING)
     assert run.result().committed_databases == ["@cluster", "t_a", "t_c"]
 
@@ -174,3 +174,37 @@ def test_apply_replaces_connections_that_were_closed_during_planning(tenants: Te
     result = run.result()
     assert not result.failed, result
     assert tenants.select(CAN_READ) == tenants.names
+
+
+@pytest.mark.parametrize("options", [{}, {"databases": {"t_*": {}}}], ids=["recorded", "with databases"])
+def test_database_that_hangs_delays_no_other_revoke(db: Database, admin_login: AdminLogin, options: Any) -> None:
+    tenants = Tenants(db, admin_login("pg_signal_backend", "pg_read_all_stats"))
+    for name in "defgh":
+        tenants.add(f"t_{name}")
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
+    assert tenants.select(CAN_READ) == tenants.names
+    pass_expiries(db)
+    with db.connect(dbname="t_a", autocommit=False) as session:
+        session.execute("LOCK pg_default_acl")
+        run = db.start_reconcile(
+            None, **EXPIRED_ONLY, login_db="postgres", lock_timeout=600, **tenants.admin, **options
+        )
+        wait_until(lambda: tenants.select(CAN_READ) == ["t_a"])
+    result = run.result()
+    assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
+    assert not db.reconcile(None, **EXPIRED_ONLY, **tenants.admin).changed
+
+
+@pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (12, 4)])
+def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, limit: int, expected: int) -> None:
+    for name in "defg":
+        tenants.add(f"t_{name}")
+    tenants.db.sql(f"ALTER ROLE adm CONNECTION LIMIT {limit}")
+    locks = [hold_up(tenants, name) for name in tenants.names]
+    run = start(tenants)
+    wait_for_locks_in(tenants.db, *tenants.names[:expected])
+    time.sleep(0.5)
+    assert len(tenants.db.query(WAITING)) == expected
+    for lock in locks:
+        lock.rollback()
+    assert not run.result().failed

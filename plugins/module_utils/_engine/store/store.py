@@ -10,10 +10,11 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from ..catalog.event_triggers import naming_event_triggers
@@ -67,6 +68,15 @@ class _Request:
     records: Records | None = None
 
 
+@dataclass(eq=False)
+class _Write:
+    """The statements of a call of ``prepare`` or ``confirm``, and their fate if another thread has sent them."""
+
+    statements: list[str]
+    is_done: bool = False
+    failure: Failure | None = None
+
+
 class _Session:
     """The store's connection and what is known about it, which threads share.
 
@@ -81,6 +91,8 @@ class _Session:
         traces: The result of ``read_traces``.
         history: The result of ``read_history``, until the task writes to the store.
         waiting: The reads that wait for the lock, and that the next reading transaction answers together.
+        preparing: The same for the calls of ``prepare``, which share a commit.
+        confirming: The same for those of ``confirm``.
     """
 
     def __init__(self, login: Background[Database] | None) -> None:
@@ -94,6 +106,8 @@ class _Session:
         self.traces: Traces | None = None
         self.history: list[tuple[Any, ...]] | None = None
         self.waiting: deque[_Request] = deque()
+        self.preparing: deque[_Write] = deque()
+        self.confirming: deque[_Write] = deque()
 
 
 class Store:
@@ -259,9 +273,15 @@ class Store:
             Failure: The records may not have been written, so the main transaction must not commit.
         """
         statements = writes.compose_prepare(write, self._identity)
-        creates = bool(select(write.changes, CreateStore))
-        if not statements and not creates:
+        if select(write.changes, CreateStore):
+            self._prepare(write, statements)
+        elif statements:
+            self._write_together(self._session.preparing, statements, partial(self._prepare, write))
+        else:
             return
+        self._managed.journal.signals.resume()
+
+    def _prepare(self, write: PendingWrite, statements: list[str]) -> None:
         with self._transaction(writing=True) as (db, status):
             if not status.exists:
                 if CreateStore(self._database, status.publications) not in write.changes:
@@ -278,7 +298,6 @@ class Store:
                 # Whether or not the records were written, the main transaction will not commit.
                 message = "the connection was lost, so the plan was not applied"
                 raise Failure("connection_failed", message, cause=Cause.LOST) from None
-        self._managed.journal.signals.resume()
 
     def confirm(self, write: PendingWrite) -> None:
         """Extend or delete expiries, close records, store fingerprints and change readers, after the main commit.
@@ -287,8 +306,12 @@ class Store:
             Failure: The earlier expiries may still apply, and the next run may resend the passwords.
         """
         statements = writes.compose_confirm(write, self._identity)
-        if not statements:
-            return
+        if statements and write.fingerprints:
+            self._confirm(write, statements)
+        elif statements:
+            self._write_together(self._session.confirming, statements, partial(self._confirm, write))
+
+    def _confirm(self, write: PendingWrite, statements: list[str]) -> None:
         with self._transaction(writing=True) as (db, status):
             # The trust check covers only the tables that it found. Another role could still create the missing ones.
             if not status.exists:
@@ -299,6 +322,30 @@ class Store:
             send(db.connection, statements)
             # Signals have been deferred since the main commit, and must not abort this second phase.
             _commit(db, interruptible=False)
+
+    def _write_together(self, queue: deque[_Write], statements: list[str], run: Callable[[list[str]], None]) -> None:
+        """Commit statements with ``run``, together with those of the threads that are waiting to do the same."""
+        own = _Write(statements)
+        queue.append(own)
+        with self._session.lock:
+            if own.failure is not None:
+                raise own.failure
+            if own.is_done:
+                return
+            batch = list(dict.fromkeys([own, *(queue.popleft() for _each in range(len(queue)))]))
+            try:
+                run([statement for each in batch for statement in each.statements])
+            except Failure as failure:
+                if failure.sqlstate is None or failure.cause is not None or len(batch) == 1:
+                    # The commit may have happened, so nobody must repeat it.
+                    for each in batch:
+                        each.failure = failure
+                    raise
+                # The server has rejected a statement. Each thread finds out whether that was its own.
+                run(statements)
+                return
+            for each in batch:
+                each.is_done = True
 
     @contextmanager
     def _transaction(self, *, writing: bool, defers_version: bool = False) -> Iterator[tuple[Database, StoreStatus]]:

@@ -59,7 +59,8 @@ def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: 
     db.sql("CREATE ROLE crew; GRANT crew TO ann; CREATE ROLE staff IN ROLE x; CREATE ROLE promoted LOGIN IN ROLE x")
     manifest = {
         "roles": [
-            *map(login, ("disabled", "limited", "forever")),
+            *map(login, ("disabled", "forever")),
+            login("limited", connection_limit=-1),
             login("expired", password_valid_until=f"{SOON}T00:00:00Z"),
             login("shortened", password_valid_until=f"{SOON}T00:00:00Z"),
             login("adopted", managed_password=True, password="un-guess-able-1"),

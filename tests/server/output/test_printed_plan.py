@@ -82,7 +82,8 @@ def test_block_in_the_cluster_part_points_to_gains_in_the_databases(db: Database
 @pytest.mark.parametrize("obstacle", ["NOLOGIN", "CONNECTION LIMIT 0", f"VALID UNTIL '{PAST}'"])
 def test_login_that_can_log_in_again_is_shown_with_its_access(db: Database, obstacle: str) -> None:
     db.sql(f"GRANT team TO app; ALTER ROLE app {obstacle}")
-    plan = db.reconcile({"roles": [APP], "grants": [grant("app", "INSERT", "s", "t")]}, check=True)
+    unlocked = {**APP, "connection_limit": -1, "password_valid_until": "infinity"}
+    plan = db.reconcile({"roles": [unlocked], "grants": [grant("app", "INSERT", "s", "t")]}, check=True)
     entries = read_blocks(plan.summary)["~ login app"]
     assert entries[-3:] == ["    + USAGE on schema s", "    + SELECT on s.t", "    + membership in team"]
     assert "+ INSERT on s.t" in entries and list_attention(plan) == []

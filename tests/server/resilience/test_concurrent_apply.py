@@ -208,3 +208,12 @@ def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, lim
     for lock in locks:
         lock.rollback()
     assert not run.result().failed
+
+
+def test_part_that_runs_alone_and_fails_holds_up_no_other(tenants: Tenants) -> None:
+    hold_up(tenants, "t_a")
+    databases = {"t_a": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}, "t_b": TENANT, "t_c": TENANT}
+    run = tenants.db.start_reconcile(READER, databases=databases, login_db=None, lock_timeout=600, **tenants.admin)
+    wait_for_locks_in(tenants.db, "t_a")
+    tenants.db.sql(TERMINATE_WAITING)
+    assert run.result().committed_databases == ["@cluster", "t_b", "t_c"]

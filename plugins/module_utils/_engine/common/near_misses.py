@@ -21,7 +21,7 @@ from .escaping import is_visible
 from .findings import Finding, join_names
 from .formatting import show_value
 from .grouping import group_by
-from .patterns import is_pattern, matches, matches_any
+from .patterns import NameIndex, is_pattern, matches, matches_any
 
 _CURLY_QUOTES = "\u2018\u2019\u201a\u201c\u201d\u201e\u00ab\u00bb\u2039\u203a"
 _QUOTES = _CURLY_QUOTES + "\"'`"
@@ -100,14 +100,14 @@ class ExistingNames:
 
     def has(self, name: str) -> bool:
         """Return whether a name or pattern matches anything."""
-        return name in self._names or (is_pattern(name) and any(matches(each, name) for each in self._names))
+        return name in self._names or (is_pattern(name) and bool(self._index.select(name)))
 
     def find_near(self, name: str) -> list[str]:
         """Return the sorted names that a name or pattern would match in any of its ``list_readings``."""
         near: set[str] = set()
         readings = list_readings(name, is_role=self._noun == "role")
         for wanted in readings.union(map(self._remove_schema, readings)):
-            keys = [key for key in self._by_folded if matches(key, wanted)] if is_pattern(wanted) else [wanted]
+            keys = self._folded_index.select(wanted) if is_pattern(wanted) else [wanted]
             near.update(each for key in keys for each in self._by_folded.get(key, ()))
         return sorted(near)
 
@@ -115,6 +115,14 @@ class ExistingNames:
         *qualifiers, name = (part.strip(_QUOTES) for part in reading.split("."))
         is_qualified = qualifiers and any(matches(_fold(schema), qualifiers[-1]) for schema in self._schemas)
         return name if is_qualified else reading
+
+    @cached_property
+    def _index(self) -> NameIndex:
+        return NameIndex(self._names)
+
+    @cached_property
+    def _folded_index(self) -> NameIndex:
+        return NameIndex(self._by_folded)
 
     @cached_property
     def _by_folded(self) -> dict[str, list[str]]:

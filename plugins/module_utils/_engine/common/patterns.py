@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable
 
 
@@ -36,3 +37,23 @@ def matches(name: str, pattern: str) -> bool:
 def matches_any(name: str, patterns: Iterable[str]) -> bool:
     """Return whether at least one of the patterns matches a name."""
     return any(matches(name, pattern) for pattern in patterns)
+
+
+class NameIndex:
+    """Names that many patterns are matched against. A pattern is only compared with those that have its prefix."""
+
+    def __init__(self, names: Iterable[str]) -> None:
+        self._positions = {name: position for position, name in enumerate(names)}
+        self._sorted = sorted(self._positions)
+
+    def select(self, pattern: str) -> list[str]:
+        """Return the names that a name or pattern matches, in their original order."""
+        if "*" not in pattern:
+            return [pattern] if pattern in self._positions else []
+        prefix = pattern.partition("*")[0]
+        start = end = bisect_left(self._sorted, prefix)
+        while end < len(self._sorted) and self._sorted[end].startswith(prefix):
+            end += 1
+        return sorted(
+            (name for name in self._sorted[start:end] if matches(name, pattern)), key=self._positions.__getitem__
+        )

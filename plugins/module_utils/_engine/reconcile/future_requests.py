@@ -28,7 +28,8 @@ from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
 from ..db.database import Database
 from ..model.changes import AddMember, Change
-from ..model.memberships import Memberships, omit_creator_rows
+from ..model.memberships import DATABASE_OWNER, Memberships, omit_creator_rows
+from ..model.not_read import require
 from ..model.policy import TemporaryAccessPolicy
 from ..model.prediction.predict import predict
 from ..model.snapshot import Snapshot
@@ -168,7 +169,7 @@ class _FutureRequests:
         joined = predict(state, additions)
         yield from warn_about_connect(group, members, joined, find_databases(self._db, state, used))
         yield from self._check_assertions(additions)
-        yield from self._check_view_rows(additions)
+        yield from self._check_view_rows(additions, granted)
         if self._part.has_roles:
             yield from self._check_admin_login(additions)
             for lockout in find_authentication_guards(compare_authentication(self._db.connection, state, joined)):
@@ -211,12 +212,15 @@ class _FutureRequests:
                 message = f"{first.message} ({violation.assertion.source})"
                 yield Finding(message=message, hint=hint, roles=violation.roles, objects=violation.objects)
 
-    def _check_view_rows(self, additions: Sequence[AddMember]) -> list[Finding]:
+    def _check_view_rows(self, additions: Sequence[AddMember], granted: Collection[int]) -> list[Finding]:
         """Return the guard for the views of eligible logins. All objects are read only if such a view exists."""
         members = [change.member.oid for change in additions if change.member.oid > 0]
         if not (members and self._part.has_local_objects):
             return []
         sources = [source for member in members for source in self._secured_sources.get(member, ())]
+        # The owner of a database is also a member of pg_database_owner.
+        gained = {*granted, self._state.role_oid(DATABASE_OWNER)}
+        sources = [source for source in sources if not gained.isdisjoint(self._deciding_roles[source[1]])]
         return check_member_views(PlannedAccess(self._all_objects, additions), sources) if sources else []
 
     @cached_property
@@ -224,6 +228,19 @@ class _FutureRequests:
         """The result of ``RowSources.list_secured_sources``, by the OID of the view's owner."""
         links = read_row_sources(self._db.connection, self._proposal.inspection)
         return group_by(links.list_secured_sources(), lambda source: links.owners[source[0]])
+
+    @cached_property
+    def _deciding_roles(self) -> Mapping[int, set[int]]:
+        """For each table with row security, its owner and the roles of its policies."""
+        security = require(self._all_objects.code_use).row_security
+        roles = defaultdict(
+            set, {oid: {role for policy in each.policies for role in policy.roles} for oid, each in security.items()}
+        )
+        for group in self._all_objects.groups:
+            for item in group.members.objects() if group.kind == "table" else ():
+                if item.oid in roles:
+                    roles[item.oid].add(group.owner)
+        return roles
 
     @cached_property
     def _all_objects(self) -> Snapshot:

@@ -132,6 +132,8 @@ class ControllerTask:
             ca_cert = self.arguments.pop(_CA_CERT_ARGUMENT)
             self._inventory_ca_cert = ca_cert if isinstance(ca_cert, str) and ca_cert.isprintable() else ""
         self.params: dict[str, Any] = {}
+        #: The paths of the options that do not match their spec.
+        self.invalid_options: list[str | None] = []
         self.secrets = Secrets()
         self.secrets.add_all(find_secrets(self.arguments, invocation.environment))
         self.secrets.own = find_login_secrets(self.arguments, invocation.environment)
@@ -186,6 +188,7 @@ class ControllerTask:
 
     def _compile(self) -> Request:
         self.params, problems = read_params(self.arguments, self.SPEC)
+        self.invalid_options = [problem.path for problem in problems]
         problems += self.check_params()
         if self.params["exclude_databases"] and "databases" not in self.arguments:
             problems.append(Finding(path="exclude_databases", message="requires the databases option"))

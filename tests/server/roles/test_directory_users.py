@@ -460,3 +460,26 @@ def test_task_without_the_directory_keeps_only_its_memberships(
     with db.connect(admin.get("login_user", "postgres")) as session:
         session.execute("GRANT editor TO alice; GRANT auditor TO carol")
     assert plan_removals() == ['REVOKE "auditor" FROM "carol"', 'REVOKE "editor" FROM "alice"']
+
+
+@pytest.mark.each_version
+def test_task_without_the_directory_agrees_with_the_sync(db: Database) -> None:
+    own = {"roles": [{"name": "editor"}, {"name": "auditor"}], "memberships": [{"role": "auditor", "members": "bob"}]}
+
+    def synchronize(*names: str) -> None:
+        lists = [{"role": "staff", "members": names, "manage_logins": True}, {"role": "editor", "members": names}]
+        db.converge([own, {"roles": [{"name": "staff"}], "memberships": lists}], approve=True)
+
+    synchronize("alice", "bob")
+    db.sql("GRANT editor TO alice WITH ADMIN OPTION")
+    (statement,) = db.converge(own, approve=True).sql
+    assert statement.startswith('REVOKE ADMIN OPTION FOR "editor" FROM "alice"')
+    synchronize("alice")
+    db.changes_nothing(own)
+
+
+def test_hint_for_a_directory_user_does_not_advise_an_entry(db: Database) -> None:
+    db.converge(build_manifest("alice"))
+    db.sql("ALTER ROLE alice CREATEDB")
+    result = db.reconcile({"complete": True}, databases={db.name: {}}, check=True)
+    assert "remove the attribute instead: alice" in result.find_findings("roles_undeclared")[0]["message"]

@@ -73,7 +73,7 @@ class ReconcileTask(WritingTask):
         self._require_fingerprint_key()
         if self.request.check_mode:
             self._announce_rotation()
-        elif not self.runs[0].only_revokes:
+        elif not (self.runs[0].only_revokes or self.runs[0].policy.directory_groups):
             self._warn_about_skipped_passwords()
 
     def _warn_about_skipped_passwords(self) -> None:

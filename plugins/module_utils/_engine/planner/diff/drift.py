@@ -41,7 +41,7 @@ def mark_drift(
         elif isinstance(change, RemoveMember):
             member, group = change.member.name, change.group.name
             is_external = group in desired.roles and desired.roles[group].external
-            if is_external and member in synchronized:
+            if is_external and member in synchronized and not change.option:
                 continue  # The task that reads the directory manages it.
             if member not in scope.exempt or _elevates_admin(change, snapshot, memberships):
                 marked.append(replace(item, drift=True))

@@ -257,10 +257,22 @@ def _list_from_directory(desired: DesiredState) -> set[tuple[str, str]]:
     }
 
 
-def find_synchronized(desired: DesiredState, records: Sequence[DirectoryUser]) -> frozenset[tuple[str, str]]:
-    """Return the group and member of each recorded membership whose user belongs to another task's directory."""
+def defer_to_other_directories(
+    desired: DesiredState, snapshot: Snapshot, records: Sequence[DirectoryUser]
+) -> DesiredState:
+    """Return the desired state that agrees with the tasks which synchronize the other recorded users.
+
+    It leaves their memberships alone, and gives none to a user who has been removed.
+    """
+    if not records:
+        return desired
     own_users = _find_own_users(desired, records)
-    return frozenset((each.group, each.member) for each in records if not (each.removed or each.member in own_users))
+    others = [each for each in records if each.member not in own_users]
+    synchronized = frozenset((each.group, each.member) for each in others if not each.removed)
+    disabled = {role.name for role in snapshot.roles.values() if not role.login}.difference(desired.roles)
+    removed = disabled.intersection(each.member for each in others if each.removed)
+    memberships = {key: entry for key, entry in desired.memberships.items() if entry.member not in removed}
+    return replace(desired, synchronized=synchronized, memberships=memberships)
 
 
 def _find_own_users(desired: DesiredState, records: Sequence[DirectoryUser]) -> set[str]:

@@ -14,6 +14,7 @@ import select
 import subprocess
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -65,7 +66,7 @@ def _keep_only_data(result: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class WorkerExecutor:
-    """Executes requests in a subprocess on the controller.
+    """Executes one request in a subprocess on the controller.
 
     This skips packaging the module, which takes longer than most runs. A crash in libpq ends only the subprocess.
     """
@@ -73,27 +74,33 @@ class WorkerExecutor:
     is_local = True
 
     def __init__(self, task: str, environment: Mapping[str, str], status_pipe: int) -> None:
-        self._task = task
+        """Start the worker, so that it imports the engine while the manifest is compiled."""
         self._status_pipe = status_pipe
         # Relative entries would import from the current directory.
         python_path = filter(os.path.isabs, environment.get("PYTHONPATH", "").split(os.pathsep))
-        self._environment = {**environment, "PYTHONPATH": os.pathsep.join(python_path)}
+        self._worker = subprocess.Popen(
+            [sys.executable, str(_WORKER), str(_COLLECTION), task],
+            env={**environment, "PYTHONPATH": os.pathsep.join(python_path)},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            pass_fds=[status_pipe],
+        )
+        self._has_request = False
+
+    def close(self) -> None:
+        """End the worker if it has not received a request."""
+        if not self._has_request:
+            with self._worker:
+                self._worker.kill()
 
     def execute(self, request: Request, undo_directory: str | None = None) -> Response:
         message = {
-            "task": self._task,
             "arguments": request.to_module_arguments(),
             "undo_directory": undo_directory,
             "status_pipe": self._status_pipe,
         }
-        command = [sys.executable, str(_WORKER), str(_COLLECTION)]
-        with subprocess.Popen(
-            command,
-            env=self._environment,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            pass_fds=[self._status_pipe],
-        ) as worker:
+        self._has_request = True
+        with self._worker as worker:
             answer = _converse(worker, json.dumps(message))
         send_status(self._status_pipe, "writing the result")
         if not answer:
@@ -107,8 +114,10 @@ class WorkerExecutor:
 def _converse(worker: Any, message: str) -> bytes:
     """Send a line to the worker, and return its output. Standard input stays open for as long as Ansible is running."""
     parent = os.getppid()
-    worker.stdin.write(message.encode() + b"\n")
-    worker.stdin.flush()
+    # If the worker has failed to start, the caller reports its exit status.
+    with suppress(BrokenPipeError):
+        worker.stdin.write(message.encode() + b"\n")
+        worker.stdin.flush()
     while not select.select([worker.stdout], [], [], 1)[0]:
         # If Ansible is killed, this process is adopted by another parent. Closing the pipe makes the worker roll back.
         if os.getppid() != parent:

@@ -21,15 +21,18 @@ from ._progress import keep_sending_status
 from ._rendering.output_directory import OutputDirectory
 
 
-def main() -> None:
-    """Read ``task``, ``arguments``, ``undo_directory`` and ``status_pipe``, and print the module's result."""
-    message = json.loads(sys.stdin.buffer.readline())
-    threading.Thread(target=_watch_caller, daemon=True).start()
-
+def main(task_name: str) -> None:
+    """Import a task, read ``arguments``, ``undo_directory`` and ``status_pipe``, and print the module's result."""
     # Only the requested task is imported, as in a module.
-    module_name, class_name = message["task"].split(".")
+    module_name, class_name = task_name.split(".")
     task_module = importlib.import_module(f"{protocol.__package__}.{module_name}")
     task_class = getattr(task_module, class_name)
+    line = sys.stdin.buffer.readline()
+    if not line:
+        return  # The job was canceled while the manifest was compiled.
+    message = json.loads(line)
+    del line
+    threading.Thread(target=_watch_caller, daemon=True).start()
     tune_garbage_collector()
 
     undo_log = None

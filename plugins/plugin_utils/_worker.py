@@ -19,7 +19,7 @@ import types
 
 
 def main() -> None:
-    """Run the engine of the collection whose directory is the first argument."""
+    """Run a task of the engine. The arguments are the collection's directory and the name of the task."""
     # Collecting garbage during imports frees nothing and takes 6% of the CPU time. _local_task enables it again.
     gc.disable()
 
@@ -35,7 +35,7 @@ def main() -> None:
     if script_directory in sys.path:
         sys.path.remove(script_directory)
     local_task = importlib.import_module(f"{name}.plugins.plugin_utils._local_task")
-    local_task.main()
+    local_task.main(sys.argv[2])
 
 
 if __name__ == "__main__":

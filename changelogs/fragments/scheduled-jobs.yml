@@ -2,7 +2,7 @@
 breaking_changes:
   - >-
     ``ldap_sync`` now records every membership that it makes, and jobs without the directory leave those alone. After upgrading, run the
-    sync once before any other apply. It also reads ``passwords`` and the related variables now, so its job must be able to evaluate them if they are set.
+    sync once before any other apply, with a new plan if it needs one. It also reads ``passwords`` and the related variables now, so its job must be able to evaluate them if they are set.
   - >-
     A plan stops at a guard if a login could log in again only because its entry omits ``password_valid_until`` or ``connection_limit``. Set the
     key to its current value to keep the lock, or to ``infinity`` or ``-1`` to lift it.
@@ -16,7 +16,8 @@ breaking_changes:
     A plan script, undo script or suggested SQL from a task that connected to a loopback address refuses its server after a restart, because a
     tunnel can lead to a copy. Add ``-v elsewhere=1`` to ``psql``.
   - >-
-    The search for another state store fails if it cannot connect to a database that would accept the login. Allow the admin login three connections.
+    The search for another state store fails if it cannot connect to a database that would accept the login. Allow the admin login three connections or, behind
+    a pooler, one for each database. It only runs until the cluster has a store.
   - >-
     On Azure, a password is not sent while ``pg_qs.query_capture_mode`` is ``all`` and ``pg_qs.track_utility`` is on. Change either one, or set
     ``allow_verifier_logging``.

@@ -476,6 +476,8 @@ def test_task_without_the_directory_agrees_with_the_sync(db: Database) -> None:
     assert statement.startswith('REVOKE ADMIN OPTION FOR "editor" FROM "alice"')
     synchronize("alice")
     db.changes_nothing(own)
+    db.converge({"roles": [{"name": "alice", "login": False, "member_of": []}]}, approve=True)
+    assert not db.query("SELECT FROM pg_auth_members WHERE member = 'alice'::regrole")
 
 
 def test_hint_for_a_directory_user_does_not_advise_an_entry(db: Database) -> None:

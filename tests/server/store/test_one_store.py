@@ -73,6 +73,15 @@ def test_store_is_found_before_any_commit_at_a_connection_limit(db: Database, ot
     assert "intern" not in db.roles() and "drop" not in refused.msg.lower()
 
 
+@pytest.mark.parametrize("obstacle", ["CONNECTION LIMIT 0", "SET local_preload_libraries = 'absent'"])
+def test_database_that_always_refuses_does_not_block_the_store(db: Database, others: Others, obstacle: str) -> None:
+    admin = create_shop(db, db.create_admin)
+    closed = others("_closed").info.dbname
+    db.sql(f"ALTER DATABASE {closed} {obstacle}")
+    result = db.reconcile(declare("privilege", SOON), check=True, **admin)
+    assert [each["objects"] for each in result.find_findings("state_store_unchecked")] == [[closed]]
+
+
 def test_search_that_cannot_look_fails(db: Database, others: Others) -> None:
     admin = create_shop(db, db.create_admin)
     busy = others("_busy").info.dbname
@@ -85,7 +94,7 @@ def test_search_that_cannot_look_fails(db: Database, others: Others) -> None:
     )
     db.fails({}, "state_store_unusable", busy, reconciliation_mode="expired_only", **admin)
     assert db.run_export(**admin).error_code == "state_store_unusable"
-    db.sql(f"ALTER DATABASE {busy} CONNECTION LIMIT 0")
+    db.sql(f"REVOKE CONNECT ON DATABASE {busy} FROM PUBLIC")
     assert db.reconcile(declare("privilege", SOON), **admin).changed and has(db, "privilege")
 
 

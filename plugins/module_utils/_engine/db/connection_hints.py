@@ -17,6 +17,9 @@ GRANT_CONNECT = "Have the owner of the database grant CONNECT on it to this logi
 
 NO_PRIMARY = re.compile("server is in hot standby mode|session is read-only")
 
+#: How libpq quotes an error from the server, whose severity can be in another language.
+_SERVER_ERROR = r" failed: \w+: "
+
 _REJECTED = "The server rejected this login. Check login_user and login_db, and read the server's log"
 
 #: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
@@ -109,7 +112,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         # The server's messages are in another language (lc_messages).
-        r" failed: \w+: ",
+        _SERVER_ERROR,
         _REJECTED,
     ),
     (
@@ -159,6 +162,11 @@ def find_hint(message: str, user: str = "") -> str:
             name = _quote(groups.get("name", ""))
             return template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user)) + "."
     return "Check login_host, login_port and login_db, and make sure that the server is running."
+
+
+def has_server_error(message: str) -> bool:
+    """Return whether a message from libpq says that the server has answered the login with an error."""
+    return re.search(_SERVER_ERROR, message) is not None
 
 
 def may_concern_password(hint: str) -> bool:

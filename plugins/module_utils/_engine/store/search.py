@@ -19,6 +19,8 @@ from ..common.driver import Connection
 from ..common.failure import Cause, Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.privileges import STORE_SCHEMA
+from ..db.batch import get_channel
+from ..db.connection_hints import has_server_error
 from ..db.database import Database
 from ..db.queries import Rows, fetch
 from ..db.visits import read_in_each
@@ -32,6 +34,8 @@ SELECT rolname::text, rolsuper OR rolcreaterole
 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace JOIN pg_roles AS r ON r.oid = relowner
 WHERE nspname = '{STORE_SCHEMA}' AND relname = '{VERSION_TABLE}'
 """
+
+_HAS_LIMIT = "SELECT 1 FROM pg_database WHERE datname = %s AND datconnlimit > 0"
 
 # pg_shdepend is readable from every database, but has no names, and omits what the bootstrap superuser owns. A store
 # therefore shows as an administrator's schema, function and tables, or as grants on a schema and tables that have
@@ -144,15 +148,27 @@ def _is_refused(db: Database, name: str, failure: Failure) -> bool:
     """Return whether a later attempt to read a database would fail too, because of a decision about this login."""
     if failure.cause in (Cause.REJECTED, Cause.MISSING_DATABASE) or failure.code == INSUFFICIENT_PRIVILEGE:
         return True
-    return not can_connect(db.connection, db.connection.info.user, name)
+    if not can_connect(db.connection, db.connection.info.user, name):
+        return True
+    # The server has given a reason of its own, such as a login trigger's, in any language. Unless a pooler has spoken
+    # for it, that is no connection limit if the database has none, and another login succeeds.
+    if failure.cause is not Cause.UNREACHABLE or not has_server_error(failure.message):
+        return False
+    if get_channel(db.connection).is_pooled or fetch(db.connection, [(_HAS_LIMIT, (name,))])[0]:
+        return False
+    try:
+        db.reconnect().close()
+    except Failure:
+        return False
+    return True
 
 
 def _report_unsearched(failures: Mapping[str, Failure]) -> Failure:
     first = next(iter(failures.values()))
     message = f"could not look for a state store in database {join_names(list(failures))}: {first.message}"
     hint = (
-        "Run the task again when the login can open two more connections. If the database stays unusable and has no "
-        "store, set its CONNECTION LIMIT to 0, or its ALLOW_CONNECTIONS to false."
+        "Run the task again when the login can open two more connections or, behind a pooler, one to each database. "
+        "A database on which it lacks CONNECT is not searched."
     )
     return Failure(UNUSABLE, message, hint=hint)
 

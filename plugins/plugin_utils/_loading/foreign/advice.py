@@ -17,9 +17,9 @@ NOTE = (
 
 
 def add_note_to_result(result: dict[str, Any]) -> dict[str, Any]:
-    """Return a result with the note after its error message, or after its summary if it has any findings."""
+    """Return a result with the note after its error message, or after a summary that can have advice."""
     if result.get("failed"):
         return {**result, "msg": f"{result['msg']}\nNote: {NOTE}"}
-    if result.get("findings") and "summary" in result:
+    if (result.get("findings") or result.get("skipped_changes")) and "summary" in result:
         return {**result, "summary": [*result["summary"], f"Note: {NOTE}"]}
     return result

@@ -268,7 +268,11 @@ def defer_to_other_directories(
         return desired
     own_users = _find_own_users(desired, records)
     others = [each for each in records if each.member not in own_users]
-    synchronized = frozenset((each.group, each.member) for each in others if not each.removed)
+    # An entry that disables a login and lists its groups is an offboarding, which must not wait for the directory.
+    leaving = {name for name, role in desired.roles.items() if role.login_disabled and name in desired.member_of}
+    synchronized = frozenset(
+        (each.group, each.member) for each in others if not (each.removed or each.member in leaving)
+    )
     disabled = {role.name for role in snapshot.roles.values() if not role.login}.difference(desired.roles)
     removed = disabled.intersection(each.member for each in others if each.removed)
     memberships = {key: entry for key, entry in desired.memberships.items() if entry.member not in removed}

@@ -59,6 +59,9 @@ _SYNTAX = {
     "BENCH_TOOLS": "|".join(map(re.escape, ("none", *OTHER_TOOLS))),
 }
 
+#: A ratio has the noise of two measurements, so a comparison with other tools takes at least this many rounds.
+_COMPARISON_ROUNDS = 3
+
 _PARTS = ("jobs", "tools", "shapes")
 
 _LISTS = ("BENCH_SHAPES", "BENCH_JOBS", "BENCH_SIZES", "BENCH_TOOLS")
@@ -74,6 +77,10 @@ class Settings:
     jobs: list[str]
     sizes: list[str]
     tools: list[str]
+
+    @property
+    def comparison_rounds(self) -> int:
+        return max(self.rounds, _COMPARISON_ROUNDS) if self.tools else self.rounds
 
 
 def read_settings(variables: Mapping[str, str]) -> Settings:
@@ -112,6 +119,7 @@ def describe_setup(settings: Settings) -> dict[str, Any]:
         "machine": f"{len(os.sched_getaffinity(0))} cores of {processor} with {gigabytes:.0f} GB of memory",
         "versions": ", ".join(versions),
         "rounds": settings.rounds,
+        "comparison_rounds": settings.comparison_rounds,
     }
 
 
@@ -137,7 +145,8 @@ def _measure_jobs(settings: Settings, name: str) -> dict[str, Any]:
 
 def _compare_tools(settings: Settings, installed: dict[str, Installation], name: str) -> dict[str, Any]:
     _kind, numbers, latency = parse_name(name)
-    seconds, round_trips = compare_tools(Scenario(*numbers), installed, settings.version, settings.rounds, latency)
+    rounds = settings.comparison_rounds
+    seconds, round_trips = compare_tools(Scenario(*numbers), installed, settings.version, rounds, latency)
     return {"seconds": seconds, "round_trips": round_trips} if latency else {"seconds": seconds}
 
 

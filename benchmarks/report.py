@@ -93,9 +93,14 @@ def render_page(results: Results) -> str:
 
 def _describe_setup(setup: dict[str, Any]) -> str:
     text = "Measured on {date} at commit {commit}, on {machine}, using {versions}. The run took {minutes} min."
+    if setup.get("comparison_rounds", 1) > setup["rounds"]:
+        text += " The comparison with other tools is the median of {comparison_rounds} rounds."
+        subject = "Each other figure"
+    else:
+        subject = "Each figure"
     if setup["rounds"] == 1:
-        return f"{text.format_map(setup)} Each figure is a single measurement."
-    return f"{text.format_map(setup)} Each figure is the median of {setup['rounds']} rounds."
+        return f"{text.format_map(setup)} {subject} is a single measurement."
+    return f"{text.format_map(setup)} {subject} is the median of {setup['rounds']} rounds."
 
 
 def _describe_jobs(sizes: Part) -> list[str]:
@@ -138,19 +143,21 @@ def _describe_tools(comparisons: Part, versions: dict[str, str]) -> list[str]:
         rows.append([_format_name(size), run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
     pings = [result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values()]
     notes = f"A play that only runs `ping` took {_format_number(min(pings))} to {_format_number(max(pings))} seconds."
-    if versions:
-        notes += f" Versions tested: {', '.join(map(' '.join, versions.items()))}."
-    table = _format_table(["Size", "Run", *tools], rows)
+    table = _format_table(["Size", "Run", *_add_versions(tools, versions)], rows)
     return [
         "## Comparison with other tools",
         "Elapsed time in seconds and, in parentheses, relative to this collection:",
         table,
         notes,
-        *_describe_round_trips(comparisons, [tool for tool in tools if tool != COMMUNITY]),
+        *_describe_round_trips(comparisons, [tool for tool in tools if tool != COMMUNITY], versions),
     ]
 
 
-def _describe_round_trips(comparisons: Part, tools: Sequence[str]) -> list[str]:
+def _add_versions(tools: Iterable[str], versions: dict[str, str]) -> list[str]:
+    return [f"{tool} {versions[tool]}" if tool in versions else tool for tool in tools]
+
+
+def _describe_round_trips(comparisons: Part, tools: Sequence[str], versions: dict[str, str]) -> list[str]:
     rows = []
     for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
         if "round_trips" in result:
@@ -160,7 +167,7 @@ def _describe_round_trips(comparisons: Part, tools: Sequence[str]) -> list[str]:
         return []
     return [
         "The round trips that each program waits for, including TCP handshakes and logins. Concurrent ones count once:",
-        _format_table(["Size", "Run", *tools], rows),
+        _format_table(["Size", "Run", *_add_versions(tools, versions)], rows),
     ]
 
 

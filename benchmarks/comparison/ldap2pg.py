@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""ldap2pg: roles and grants from YAML rules, which need no LDAP server if they name the roles.
+"""ldap2pg 6: roles and grants from YAML rules, which need no LDAP server if they name the roles.
 
-Its built-in privileges cover all objects of a kind in a schema. Covering tables but not views requires custom
-privileges: a query for existing grants, and statements that grant and revoke.
+Its built-in ACLs cover all objects of a kind in a schema. Covering tables but not views requires a custom ACL: a query
+for existing grants, and statements that grant and revoke.
 """
 
 from __future__ import annotations
@@ -19,72 +19,60 @@ from benchmarks.plays import write_yaml
 
 _FILE = "ldap2pg.yml"
 
-#: ldap2pg's names for the scenario's privileges. All others are custom.
-_NAMES = {
-    ("table", "SELECT"): "__select_on_all_tables__",
-    ("sequence", "USAGE"): "__usage_on_all_sequences__",
-    ("sequence", "SELECT"): "__select_on_all_sequences__",
-    ("function", "EXECUTE"): "__execute_on_all_functions__",
-}
+#: The built-in ACL for each kind of object. That for views includes the tables.
+_ACLS = {"view": "ALL TABLES IN SCHEMA", "sequence": "ALL SEQUENCES IN SCHEMA", "function": "ALL FUNCTIONS IN SCHEMA"}
+
+PLAIN_TABLES = "PLAIN TABLES"
+
+_INSPECT = """
+WITH relations AS (
+  SELECT nspname, relowner, relacl, count(*) OVER (PARTITION BY nspname) AS tables
+  FROM pg_class JOIN pg_namespace AS nsp ON nsp.oid = relnamespace
+  WHERE relkind IN ('r', 'p') AND nspname <> 'information_schema' AND nspname !~ '^pg_'
+)
+SELECT privilege_type, nspname, rolname, count(*) < min(tables) AS partial
+FROM relations CROSS JOIN aclexplode(relacl) AS entry JOIN pg_roles AS role ON role.oid = grantee
+WHERE privilege_type = ANY($1) AND grantee <> relowner
+GROUP BY 1, 2, 3"""
 
 
-def define_custom_privilege(privilege: str) -> dict[str, str]:
-    """Define a privilege on all tables of a schema, but not on its views, with one statement for all tables.
-
-    Each needs its own query: ldap2pg would revoke what the query finds for another privilege.
-    """
-
-    def write_statement(verb: str, preposition: str) -> str:
-        return (
-            "DO $do$ BEGIN EXECUTE (\n"
-            f"  SELECT '{verb} {privilege} ON TABLE ' || string_agg(oid::regclass::text, ', ')"
-            f" || ' {preposition} {{role}}'\n"
-            "  FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace = '{schema}'::regnamespace\n"
-            "); END $do$"
-        )
-
-    inspect = f"""
-    WITH relations AS (
-      SELECT nspname, relowner, relacl, count(*) OVER (PARTITION BY nspname) AS tables
-      FROM pg_class JOIN pg_namespace AS nsp ON nsp.oid = relnamespace
-      WHERE relkind IN ('r', 'p') AND nspname <> 'information_schema' AND nspname !~ '^pg_'
+def _write_statement(verb: str, preposition: str) -> str:
+    """Return one statement for all tables of a schema. ldap2pg fills in quoted names."""
+    return (
+        "DO $do$ BEGIN EXECUTE (\n"
+        f"  SELECT '{verb} <privilege> ON TABLE ' || string_agg(oid::regclass::text, ', ')"
+        f" || ' {preposition} <grantee>'\n"
+        "  FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace = '<schema>'::regnamespace\n"
+        "); END $do$"
     )
-    SELECT nspname, rolname, count(*) = min(tables) AS "full"
-    FROM relations CROSS JOIN aclexplode(relacl) AS entry JOIN pg_roles AS role ON role.oid = grantee
-    WHERE privilege_type = '{privilege}' AND grantee <> relowner
-    GROUP BY nspname, rolname"""
-    return {
-        "type": "nspacl",
-        "inspect": inspect,
-        "grant": write_statement("GRANT", "TO"),
-        "revoke": write_statement("REVOKE", "FROM"),
-    }
 
 
 def build_configuration(scenario: Scenario) -> dict[str, Any]:
-    """Return the configuration, with one privilege alias for each profile and one rule for each role."""
-    privileges: dict[str, Any] = {}
+    """Return the configuration, with one privilege profile for each profile and one rule for each role."""
+    privileges = {}
     for profile, by_kind in PROFILES.items():
-        names = ["__usage_on_schemas__"]
-        for kind, kind_privileges in by_kind.items():
-            for keyword in kind_privileges:
-                # "All tables" includes views.
-                if kind == "view" and keyword in by_kind["table"]:
-                    continue
-                name = _NAMES.get((kind, keyword))
-                if name is None:
-                    name = f"{keyword.lower()}_on_plain_{kind}s"
-                    privileges[name] = define_custom_privilege(keyword)
-                names.append(name)
-        privileges[profile] = names
+        privileges[profile] = [{"type": "USAGE", "on": "SCHEMA"}] + [
+            {"type": keyword, "on": _ACLS.get(kind, PLAIN_TABLES)}
+            for kind, keywords in by_kind.items()
+            for keyword in keywords
+            if kind != "table" or keyword not in by_kind.get("view", ())
+        ]
+    plain_tables = {
+        "scope": "database",
+        "inspect": _INSPECT,
+        "grant": _write_statement("GRANT", "TO"),
+        "revoke": _write_statement("REVOKE", "FROM"),
+    }
     return {
-        "version": 5,
+        "version": 6,
         "postgres": {
             "databases_query": scenario.database_names,
             "schemas_query": scenario.schema_names,
+            "managed_roles_query": [*scenario.profile_roles, *scenario.logins],
         },
+        "acls": {PLAIN_TABLES: plain_tables},
         "privileges": privileges,
-        "sync_map": [
+        "rules": [
             {"roles": [{"names": scenario.profile_roles, "options": "NOLOGIN"}]},
             {
                 "roles": [
@@ -107,4 +95,4 @@ def write_commands(cluster: Cluster, scenario: Scenario, program: Path) -> tuple
     """Write the configuration, and return the commands that plan and apply it."""
     write_yaml(cluster.work / _FILE, build_configuration(scenario))
     arguments = [str(program), "--config", _FILE]
-    return Command([*arguments, "--dry"]), Command([*arguments, "--real"])
+    return Command(arguments), Command([*arguments, "--real"])

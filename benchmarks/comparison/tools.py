@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import json
+import os
+import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -26,11 +28,8 @@ PING_PLAY = "ping play"
 SQL = "handwritten SQL"
 COMMUNITY = "community.postgresql"
 
-#: The programs that have to be installed, by name.
-_FETCHERS = {"pgroles": companions.fetch_pgroles, "ldap2pg": companions.fetch_ldap2pg}
-
 #: The tools that can be selected. The collection and the SQL script are always measured.
-OTHER_TOOLS = (*_FETCHERS, COMMUNITY)
+OTHER_TOOLS = ("pgroles", "ldap2pg", COMMUNITY)
 
 #: A figure for each run, by tool.
 Figures = dict[str, dict[str, float]]
@@ -54,9 +53,18 @@ def install_tool(name: str) -> Installation:
         directory = companions.fetch_collections(Path(sys.executable), sys.stderr)
         manifest = json.loads((directory / "community/postgresql/MANIFEST.json").read_text())
         return Installation(directory, manifest["collection_info"]["version"])
-    program = _FETCHERS[name](sys.stderr)
+    program = companions.fetch_pgroles(sys.stderr) if name == "pgroles" else _find_ldap2pg()
     output = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout
     return Installation(program, output.split()[1])
+
+
+def _find_ldap2pg() -> Path:
+    """Return the program that BENCH_LDAP2PG names. No package registry has version 6."""
+    program = shutil.which(os.environ.get("BENCH_LDAP2PG") or "ldap2pg")
+    if program is None:
+        hint = "Set BENCH_LDAP2PG to the path of ldap2pg 6, or leave it out of BENCH_TOOLS."
+        raise companions.Unavailable(f"could not find ldap2pg\nHint: {hint}")
+    return Path(program).absolute()
 
 
 def compare_tools(

@@ -84,12 +84,13 @@ def test_ldap2pg(scenario: Scenario) -> None:
     assert configuration["postgres"]["databases_query"] == ["bench"]
     assert set(configuration["postgres"]["schemas_query"]) == state.schemas
     kinds = {
-        "tables": ("table", "view"),
-        "sequences": ("sequence",),
-        "functions": ("function",),
-        "schemas": ("schema",),
+        "ALL TABLES IN SCHEMA": ("table", "view"),
+        ldap2pg.PLAIN_TABLES: ("table",),
+        "ALL SEQUENCES IN SCHEMA": ("sequence",),
+        "ALL FUNCTIONS IN SCHEMA": ("function",),
+        "SCHEMA": ("schema",),
     }
-    for rule in configuration["sync_map"]:
+    for rule in configuration["rules"]:
         for role in rule.get("roles", []):
             for name in role.get("names") or [role["name"]]:
                 state.add_role(name, "LOGIN" if role["options"] == "LOGIN" else "")
@@ -97,32 +98,10 @@ def test_ldap2pg(scenario: Scenario) -> None:
                     state.add_member(group, name)
         for grant in rule.get("grant", []):
             assert grant["database"] == "__all__"
-            for name in configuration["privileges"][grant["privilege"]]:
-                # __select_on_all_tables__, __usage_on_schemas__ or delete_on_plain_tables
-                verb, words = name.strip("_").split("_on_")
-                kind = words.removeprefix("all_").removeprefix("plain_")
-                affected = ("table",) if words == "plain_tables" else kinds[kind]
-                for each in affected:
-                    state.add_grant(grant["role"], [verb.upper()], each, grant["schema"])
+            for privilege in configuration["privileges"][grant["privilege"]]:
+                for kind in kinds[privilege["on"]]:
+                    state.add_grant(grant["role"], [privilege["type"]], kind, grant["schema"])
     check(state, scenario)
-
-
-def test_ldap2pg_custom_privileges_match_their_names() -> None:
-    privileges = {
-        name: rule
-        for name, rule in ldap2pg.build_configuration(SCENARIO)["privileges"].items()
-        if isinstance(rule, dict)
-    }
-    assert set(privileges) == {f"{verb}_on_plain_tables" for verb in ("insert", "update", "delete")}
-    for name, rule in privileges.items():
-        verb = name.split("_")[0].upper()
-        # The tool inserts quoted names, too.
-        filled = rule["grant"].format(database='"d"', schema='"s000"', owner='"o"', role='"s000-app"')
-        assert f"GRANT {verb} ON TABLE ' ||" in filled
-        assert "' TO \"s000-app\"'" in filled
-        assert "'\"s000\"'::regnamespace" in filled
-        assert f"privilege_type = '{verb}'" in rule["inspect"]
-        assert f"REVOKE {verb} ON TABLE ' ||" in rule["revoke"].format(database="", schema="", owner="", role="")
 
 
 @pytest.mark.parametrize("scenario", SIZES, ids=str)

@@ -64,7 +64,7 @@ def test_faster_tools_are_losses() -> None:
     }
     page = render_page({"setup": SETUP, "tools": {"10x10": {"seconds": seconds}}})
     assert "| 10x10 | no-op | 1.0 |  | 0.50 (0.50) | about 400 (400) |" in page
-    assert "Versions tested: pgroles 0.15.0." in page
+    assert "| pgroles 0.15.0 |" in page
     assert [line for line in page.splitlines() if "slower" in line] == [
         "- This collection is slower than pgroles at 10x10 (plan, no-op)."
     ]

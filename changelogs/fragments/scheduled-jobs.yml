@@ -22,7 +22,8 @@ breaking_changes:
     On Azure, a password is not sent while ``pg_qs.query_capture_mode`` is ``all`` and ``pg_qs.track_utility`` is on. Change either one, or set
     ``allow_verifier_logging``.
   - >-
-    The schemas that a pattern matches count toward the limit of 500,000 entries. Use ``name: "*"`` or groups instead of long lists of names.
+    The limits on a manifest are lower, so that a plan fits in a minute and 1 GB: 1,000,000 values, 250,000 entries, and 750,000 combinations of roles,
+    objects and columns. The schemas that a pattern matches count too. Use ``name: "*"`` or groups instead of long lists of names.
   - >-
     Install this version in all jobs at once. A job that still runs 1.0.0 closes the expiries of later kinds without revoking them. From this
     version on, a job leaves a record that it does not know open, and fails once that is due.

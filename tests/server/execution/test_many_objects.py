@@ -137,4 +137,4 @@ def test_schema_pattern_counts_toward_the_limit_on_entries(db: Database, listed:
     tables = {"type": "table", "schema": "s*", "name": [f"t{number}" for number in range(3000)]}
     grant = {"role": "clerk", "privileges": "SELECT", "if_exists": True, "object": tables}
     manifest = {"roles": [{"name": "clerk"}], "schemas": [{"name": schemas}], "grants": [grant]}
-    db.fails(manifest, "manifest_invalid", "beyond the limit of 500,000 entries")
+    db.fails(manifest, "manifest_invalid", "beyond the limit of 250,000 entries")

@@ -11,8 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-MAX_ENTRIES = 500_000
-MAX_COMBINATIONS = 5_000_000
+#: At these sizes, a plan takes most of a minute and of a gigabyte.
+MAX_ENTRIES = 250_000
+MAX_COMBINATIONS = 750_000
 
 SPLIT_HINT = "Use patterns, profiles and groups instead of listing every name, or split the manifest by database."
 

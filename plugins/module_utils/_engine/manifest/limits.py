@@ -15,7 +15,7 @@ from ..common.expansion import Expansion
 from ..validation.fields import Fields
 
 #: The keys, scalars, lists and dicts in all files of one manifest. A grant of one privilege on one table has 13.
-MAX_VALUES = 2_000_000
+MAX_VALUES = 1_000_000
 MAX_DEPTH = 100
 
 #: The number of values that a file's aliases may add. A few lines of nested aliases can otherwise exhaust any memory.

@@ -198,6 +198,7 @@ def test_unread_subdirectory_is_refused(db: Database, tmp_path: Path, name: str)
         file = tmp_path / "access" / path
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text("complete: false" if path == "cluster.yml" else "ignore_roles: tool", encoding="utf-8")
+    (tmp_path / "access/teams/hr/rules.yaml").write_text("roles: [{name: postgres, external: true}]", encoding="utf-8")
     (tmp_path / "access/people.yml").symlink_to("v2/people.yml")
     words = (f"pg_access.reconcile.{name}", "-e", "databases=access/databases", "-e")
     refused = play(db, tmp_path, *words, "manifest=access")

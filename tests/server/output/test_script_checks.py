@@ -66,7 +66,7 @@ def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_p
         files.undo.write_text(text, encoding="utf-8")
         by_socket = ("-h", restarted.socket_directory, "-d", "shop", *port)
         assert "may be a copy" in run_psql(files.undo, *by_tcp, *port)
-        assert "address has changed" in run_psql(files.undo, *by_socket, PGHOSTADDR="127.0.0.1")
+        assert "address of the server has changed" in run_psql(files.undo, *by_socket, PGHOSTADDR="127.0.0.1")
         other_machine = tmp_path / "uname"
         other_machine.write_text("#!/bin/sh\necho production\n", encoding="utf-8")
         other_machine.chmod(0o755)

@@ -90,7 +90,7 @@ def compose_server_check(address: Address, instance: Instance) -> list[str]:
         f"{{}} AND pg_catalog.textne({_OWN_ADDRESS}, {{}})", has_restarted, sql.Literal(instance.address)
     )
     moved = (
-        f"the server's address has changed from {instance.address or 'a socket'}, so this may be a copy."
+        f"the address of the server has changed from {instance.address or 'a socket'}, so this may be a copy."
         " Add -v elsewhere=1 if you mean this server"
     )
     return [*lines, _compose_refusal(other_route, message), _compose_refusal(other_address, moved)]

@@ -274,7 +274,8 @@ def test_every_variable_is_documented() -> None:
         assert option.get("default") == defaults.get(name), name
         assert f"`{name}`" in readme, name
     assert set(options) - set(defaults) == {
-        f"awx_job_template_{name}" for name in ("api_credential", "credential_inputs", "project", "temporary_access")
+        f"awx_job_template_{name}"
+        for name in ("api_credential", "credential_inputs", "name", "project", "temporary_access")
     }
     assert ModuleArgumentSpecValidator(options).validate({**defaults, **MINIMAL}).error_messages == []
     assert set(FULL) == set(options), "the full example has everything"

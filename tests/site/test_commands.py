@@ -88,7 +88,7 @@ def _read_version() -> str:
 
 
 def test_release_guide_lists_all_files_with_the_version() -> None:
-    """`version_added`, benchmark results and past releases are excluded."""
+    """`version_added`, the tags of pinned actions, benchmark results and past releases are excluded."""
     version = re.escape(_read_version())
     files = subprocess.run(["git", "ls-files", "-z"], cwd=CHECKOUT, check=True, capture_output=True, text=True).stdout
     holding = set()
@@ -97,7 +97,7 @@ def test_release_guide_lists_all_files_with_the_version() -> None:
             continue
         text = (CHECKOUT / name).read_bytes().decode("utf-8", "replace")
         text = re.sub(r"^\s*(?:- )?\"?version_added\"?: .*$", "", text, flags=re.M)
-        if re.search(rf"(?<![\d.=]){version}(?![\d.]*\d)", text):
+        if re.search(rf"(?<![\d.=])(?<!# v){version}(?![\d.]*\d)", text):
             holding.add(name)
     page = (CHECKOUT / "docs/contributing/release.md").read_text(encoding="utf-8")
     named = set(re.findall(r"^ +\| `([\w/.-]+)` \|", page, re.M))

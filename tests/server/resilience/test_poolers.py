@@ -24,6 +24,7 @@ from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 from tests.support.new_service import NewService
+from tests.support.state_store import pass_expiries
 from tests.support.summaries import grant
 from tests.support.tenants import CAN_READ, READER, Tenants
 from tests.support.traffic import record_traffic
@@ -289,6 +290,18 @@ def test_databases_are_read_through_a_pooler_that_queues_transactions(db: Databa
     exported = db.run_export(databases=["t_*"], login_db=None, **pooler.options)
     assert not exported.failed, exported
     assert all("until" in exported.databases[name]["yaml"] for name in tenants.names)
+
+
+def test_expiry_job_needs_only_two_connections_of_a_pooler(db: Database, pooled: Pooled) -> None:
+    pooler = pooled(2)
+    tenants = Tenants(db, {})
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until="2099-01-01")]}})
+    pass_expiries(db)
+    with pooler.connect("pgbouncer") as console:
+        console.execute("SET max_user_connections = 2")
+        console.execute("SET query_wait_timeout = 20")
+    result = db.reconcile(None, reconciliation_mode="expired_only", login_db="postgres", **pooler.options)
+    assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
 
 
 def test_database_is_not_created_through_a_pooler(db: Database, pooled: Pooled) -> None:

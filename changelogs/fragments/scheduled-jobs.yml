@@ -2,7 +2,8 @@
 breaking_changes:
   - >-
     ``ldap_sync`` now records every membership that it makes, and jobs without the directory leave those alone. After upgrading, run the
-    sync once before any other apply, with a new plan if it needs one. It also reads ``passwords`` and the related variables now, so its job must be able to evaluate them if they are set.
+    sync once before any other apply, with a new plan if it needs one. It also reads ``passwords`` and the related variables now, so if its job cannot
+    evaluate them, add ``-e '{"passwords": "{{ omit }}", "fingerprint_key": "{{ omit }}"}'``.
   - >-
     A plan stops at a guard if a login could log in again only because its entry omits ``password_valid_until`` or ``connection_limit``. Set the
     key to its current value to keep the lock, or to ``infinity`` or ``-1`` to lift it.

@@ -578,7 +578,7 @@ def test_connection_options_reach_the_module(db: Database, tmp_path: Path, playb
 
 @pytest.mark.parametrize("playbook", ["check_drift", "check_pull_request", "revoke_expired"])
 def test_playbook_refuses_another_cluster(db: Database, tmp_path: Path, playbook: str) -> None:
-    (tmp_path / "access.yml").write_text("ignore_roles: tool", encoding="utf-8")
+    (tmp_path / "access.yml").write_text("roles: [{name: postgres, external: true}]", encoding="utf-8")
     identifier = db.value("SELECT system_identifier FROM pg_control_system()")
     hosts = {"same": {"expected_system_identifier": identifier}, "other": {"expected_system_identifier": 1}}
     errors = read_errors(play_on_hosts(db, tmp_path, playbook, hosts, login_db=db.name, manifest="access.yml"))

@@ -177,7 +177,7 @@ def test_absent_overrides_all_other_entries(db: Database) -> None:
         """
         schemas: [{name: shop}]
         grants:
-          - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: "*"}, future: false}
+          - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: "*", except: sales}, future: false}
           - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: orders}}
           - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: orders}, state: absent}
         """

@@ -266,8 +266,8 @@ def test_planning_and_connection_variables_are_obeyed(
     manifest = "{roles: [{name: shop_reader}], schemas: [{name: books, owner: keeper}], retirements: [{role: veteran}]}"
     (tmp_path / "shop.yml").write_text(manifest, encoding="utf-8")
     owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'books'"
-    # The checks read these from the same inventory, but they are not meant for this playbook.
-    variables.update(passwords="{{ vault_passwords }}", plan_for="nobody")
+    # The checks read plan_for from the same inventory, and a job without the secrets omits the passwords.
+    variables.update(passwords="{{ omit }}", plan_for="nobody")
 
     before = db.snapshot()
     for setting, error in (

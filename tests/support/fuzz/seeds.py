@@ -21,7 +21,7 @@ _TEXTS = (
         config: {search_path: "{schema}, public", statement_timeout: 5000, "app.flag": true}
         grants:
           - {privileges: USAGE, object: {type: schema}}
-          - {privileges: [SELECT, insert], object: {type: table, name: "*", except: ["log_*"]}, state: present, future: true}
+          - {privileges: [SELECT, insert], object: {type: table, name: "*", except: ["log_*"]}, state: present, future: true, allow_bypass: true}
           - {privileges: SELECT, object: {type: table, name: t}, columns: [a], with_grant_option: true, if_exists: true}
           - {privileges: [EXECUTE], object: {type: function, name: "f(int)"}, state: absent}
       reader: {}
@@ -104,6 +104,7 @@ _TEXTS = (
       - {role: PUBLIC, privileges: [USAGE], object: {type: [type, sequence], schema: inv, name: "*"}}
       - {role: app, privileges: [select], object: {type: materialized_view, schema: "*", name: "report_*"}}
       - {role: app, privileges: DELETE, object: {type: table, schema: inv, name: "*", except: [t, "log_*"]}, future: false}
+      - {role: app, privileges: SELECT, object: {type: view, schema: inv, name: "report_*"}, allow_bypass: true}
       - {role: app, privileges: [EXECUTE], object: {type: function, schema: inv, name: "p(int, text[])"}}
       - {role: app, privileges: [USAGE], object: {type: language, name: plpgsql}}
       - {role: app, privileges: [CREATE], object: {type: tablespace, name: ts}}

@@ -127,7 +127,8 @@ class Disturber(threading.Thread):
         limit = self.random.randrange(50)
         return pick(
             [
-                [f"ALTER ROLE {role} CONNECTION LIMIT {limit}"],
+                # A limit of 0 is a lock, which stops the next run at a guard.
+                [f"ALTER ROLE {role} CONNECTION LIMIT {limit + 1}"],
                 [f"ALTER ROLE {role} {pick(('CREATEDB', 'NOINHERIT', 'BYPASSRLS', 'CREATEROLE'))}"],
                 [f"ALTER ROLE {role} VALID UNTIL '2091-01-01'", f"COMMENT ON ROLE {role} IS 'by hand {limit}'"],
                 [f"ALTER ROLE {pick(('load_app', 'load_report'))} PASSWORD 'by hand {limit}'"],

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import cached_property
@@ -27,7 +27,7 @@ from ..model.state_changes import SetExpiry
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.binding import bind_entries
-from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
+from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declarations
 from ..planner.diff.privileges.objects import find_columns_without_acl, get_schema_name
 from ..planner.diff.scope import Scope
@@ -83,7 +83,7 @@ class PrivilegeExpiries:
         self._declared: set[Subject] = set()
         #: Each role and entry whose existing privileges the plan gives an expiry for the first time.
         self._newly_limited: set[tuple[str, str]] = set()
-        self._schema_usage = BoundEntries().schema_usage
+        self._schema_usage: Mapping[tuple[str, int], Mapping[str, datetime]] = {}
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in prepared.groups:
             if group.column is None:

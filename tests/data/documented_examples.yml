@@ -13,6 +13,8 @@ docs/reference/export.md:
   "# exported-shop.yml": {by: tests/server/manifest/test_guides.py}
 docs/how-to/unused-privileges.md:
   "*": {by: tests/server/manifest/test_unused_privileges_guide.py}
+docs/how-to/personal-data.md:
+  "*": {by: tests/server/closing/test_personal_data_guide.py}
 docs/how-to/cluster.md:
   "*": {by: tests/server/execution/test_cluster_guide.py}
 docs/how-to/awx.md:

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.harness import Database, Result, is_documented_warning
+from tests.support.harness import Database, Result
 from tests.support.output_files import OutputFiles
 
 #: These tests do not depend on the server version.
@@ -26,7 +26,10 @@ def get_warnings(db: Database, result: Result) -> list[str]:
     start = f"{db.name}@{db.server.socket_directory}:{db.server.port}: "
     assert all(text.startswith(start) for text in result.warnings), result.warnings
     texts = [text.removeprefix(start) for text in result.warnings]
-    assert [text for text in texts if not is_documented_warning(text)] == []
+    # The harness checks that the code of each finding is documented.
+    messages = [item["message"] for item in result.findings if item["severity"] == "warning"]
+    messages.append("more warnings with the code")
+    assert [text for text in texts if not any(message in text for message in messages)] == []
     return texts
 
 

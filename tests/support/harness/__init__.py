@@ -13,7 +13,7 @@ from __future__ import annotations
 from tests.support.harness.advice import list_suggested, paste
 from tests.support.harness.cluster import Cluster, start_another_server
 from tests.support.harness.database import UNCONNECTED, Database
-from tests.support.harness.invariants import REASONS, check_prediction, check_shape, is_documented_warning
+from tests.support.harness.invariants import REASONS, check_prediction, check_shape
 from tests.support.harness.results import Kept, Result, list_kept, parse, refuse_kept
 from tests.support.harness.runners import COLLECTIONS, MODULE, Runner, module_environment
 from tests.support.harness.tasks import Background
@@ -31,7 +31,6 @@ __all__ = [
     "Runner",
     "check_prediction",
     "check_shape",
-    "is_documented_warning",
     "list_kept",
     "list_suggested",
     "module_environment",

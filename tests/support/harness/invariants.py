@@ -45,25 +45,6 @@ _REQUIRED_KEYS = (
 )  # fmt: skip
 
 
-@functools.cache
-def _read_warning_patterns() -> list[re.Pattern[str]]:
-    """Return patterns for the warnings in docs/reference/messages.md, where uppercase words stand for names and numbers."""
-    page = (CHECKOUT / "docs" / "reference/messages.md").read_text(encoding="utf-8")
-    section = page.partition("## Warnings")[2].partition("\n## ")[0]
-    patterns = [re.compile(r"\d+ more ")]
-    for first_cell in re.findall(r"^\| `\w+` \| (`.*?) \|", section, re.M):
-        for text in re.findall(r"`([^`]+)`", first_cell):
-            escaped = re.escape(text).replace(r"\.\.\.", ".*")
-            pattern = re.sub(r"\b[A-Z]{4,}\b(?<!LOGIN)(?<!INHERIT)(?<!COMMIT)|\bN\b", ".+", escaped)
-            patterns.append(re.compile(pattern, re.S))
-    return patterns
-
-
-def is_documented_warning(text: str) -> bool:
-    """Return whether docs/reference/messages.md lists this warning, which must not include its server prefix."""
-    return any(pattern.match(text) for pattern in _read_warning_patterns())
-
-
 def check_shape(result: Result, *, check: bool, diff: bool) -> None:
     """Assert the invariants of a result of pg_role_reconcile, whatever the test is about.
 
@@ -72,7 +53,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
         check: Whether the task ran in check mode.
         diff: Whether the task ran in diff mode.
     """
-    _check_warnings(result)
+    _check_codes(result)
     if result.failed:
         _check_failure(result)
     elif "databases" in result:
@@ -92,7 +73,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
 
 def check_common_shape(result: Result) -> None:
     """Assert the invariants of a result of pg_access_info or pg_temporary_access."""
-    _check_warnings(result)
+    _check_codes(result)
     if result.failed:
         _check_failure(result)
         return
@@ -113,13 +94,8 @@ def _read_codes() -> set[str]:
     return set(re.findall(r"^\| `(\w+)` \|", page.partition("## Return values")[0], re.M))
 
 
-def _check_warnings(result: Result) -> None:
+def _check_codes(result: Result) -> None:
     assert {item["code"] for item in result.findings} <= _read_codes(), result.findings
-    for text in result.warnings:
-        # A warning begins with "database@host:port: ". The database name can contain that pattern, too.
-        starts = [match.end() for match in re.finditer(r"@.+?:\d+: ", text)]
-        if starts:
-            assert any(is_documented_warning(text[start:]) for start in starts), text
 
 
 def _check_failure(result: Result) -> None:

@@ -7,12 +7,12 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.support.earlier_releases import ask_shop, restore_release
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.paths import CHECKOUT
 from tests.support.playbooks import play
@@ -25,12 +25,8 @@ EXPORT = ("pg_access.reconcile.export", "-e", "login_db=shop login_user=adm")
 
 @pytest.fixture
 def db(server: Cluster, runner: Runner, tmp_path: Path) -> Iterator[Database]:
-    database = Database(server, runner)
-    shutil.copytree(FILES, tmp_path, dirs_exist_ok=True)
-    for script in ("setup.sql", "store.sql"):
-        assert database.psql(FILES / script, database="postgres", ON_ERROR_STOP="1").returncode == 0
-    yield database
-    database.close()
+    with restore_release(FILES, server, runner, tmp_path) as database:
+        yield database
 
 
 @pytest.mark.each_version
@@ -45,8 +41,7 @@ def test_store_is_read_and_enforced(db: Database, tmp_path: Path) -> None:
     pass_expiries(db)
     assert not db.reconcile({}, reconciliation_mode="expired_only", **SHOP).failed
     assert not db.attribute("guest", "rolcanlogin") and "ann" not in db.members("editors")
-    shop = db.connect(dbname="shop")
-    assert shop.execute("SELECT has_table_privilege('ann', 'sales.orders', 'SELECT')").fetchone() == (False,)
+    assert ask_shop(db, "has_table_privilege('ann', 'sales.orders', 'SELECT')") is False
 
 
 @pytest.mark.versions(min=16)
@@ -69,8 +64,7 @@ def test_saved_plan_lacks_only_the_expiry_of_the_implied_usage(db: Database, tmp
     assert db.roles() == {"adm", "ann", "billing", "editors", "guest"}
     pass_expiries(db)
     assert not db.reconcile({}, reconciliation_mode="expired_only", **SHOP).failed
-    shop = db.connect(dbname="shop")
-    assert shop.execute("SELECT has_schema_privilege('ann', 'sales', 'USAGE')").fetchone() == (False,)
+    assert ask_shop(db, "has_schema_privilege('ann', 'sales', 'USAGE')") is False
 
 
 @pytest.mark.versions(min=16)

@@ -1,0 +1,4 @@
+---
+roles: [{name: staff}]
+memberships:
+  - {role: staff, members: [dora], manage_logins: true}

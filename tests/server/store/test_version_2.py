@@ -1,0 +1,126 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The state store, a plan file and an export from release 2.0.0 keep working."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.verifiers import fingerprint
+
+from tests.support.earlier_releases import ask_shop, restore_release
+from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.paths import CHECKOUT
+from tests.support.playbooks import Played, play
+from tests.support.state_store import EXPIRED_ONLY, pass_expiries
+
+pytestmark = pytest.mark.each_version
+
+FILES = CHECKOUT / "tests/data/version_2"
+MANIFEST = [str(FILES / "access.yml")]
+PASSWORD, KEY = "un-guess-able-1", "k-0123456789abcdef0123"
+SECRETS = {"passwords": {"app": PASSWORD}, "fingerprint_key": KEY}
+
+#: A condition for each kind of expiry in the store, which holds until it is enforced.
+EXPIRING = (
+    "(SELECT rolcanlogin FROM pg_roles WHERE rolname = 'guest')",
+    "pg_has_role('ann', 'analysts', 'MEMBER')",
+    "pg_has_role('ann', 'editors', 'MEMBER')",
+    "has_table_privilege('ann', 'sales.orders', 'INSERT')",
+    "has_column_privilege('ann', 'sales.customers', 'email', 'SELECT')",
+    "has_schema_privilege('ann', 'sales', 'USAGE')",
+    "has_sequence_privilege('ann', 'sales.orders_id_seq', 'USAGE')",
+    "has_table_privilege('bi', 'sales.events', 'SELECT')",
+    "has_table_privilege('guest', 'sales.orders', 'SELECT')",
+    "EXISTS (SELECT FROM pg_default_acl)",
+)
+
+
+@pytest.fixture
+def db(server: Cluster, runner: Runner, tmp_path: Path) -> Iterator[Database]:
+    """Use a separate server, because setup.sql replaces a function in the database `postgres`."""
+    with start_another_server(server.version) as cluster, restore_release(FILES, cluster, runner, tmp_path) as database:
+        yield database
+
+
+@pytest.fixture(params=["adm", "postgres"], ids=["createrole", "superuser"])
+def shop(request: pytest.FixtureRequest) -> dict[str, Any]:
+    """The connection options of the store's owner or of a superuser."""
+    return {"login_db": "shop", "login_user": request.param, "state_owner": "adm"}
+
+
+def run(db: Database, directory: Path, playbook: str, **variables: Any) -> Played:
+    return play(db, directory, f"pg_access.reconcile.{playbook}", "-e", json.dumps(variables))
+
+
+def test_expiries_are_enforced(db: Database, shop: dict[str, Any]) -> None:
+    assert [condition for condition in EXPIRING if not ask_shop(db, condition)] == []
+    pass_expiries(db)
+    assert not db.reconcile({}, **EXPIRED_ONLY, **shop).failed
+    assert [condition for condition in EXPIRING if ask_shop(db, condition)] == []
+    assert ask_shop(db, "has_table_privilege('bi', 'sales.events_1', 'SELECT')")
+
+
+def test_temporary_access_keeps_its_policy_and_history(db: Database, shop: dict[str, Any], tmp_path: Path) -> None:
+    assert db.reconcile({}, **EXPIRED_ONLY, **shop).changed
+    assert "ann" not in db.members("editors")
+    request = {"group": "editors", "member": "ann", "duration": "1h", "reason": "INC-3"}
+    assert db.temporary_access(MANIFEST, **request, **shop).changed
+    assert not db.reconcile(MANIFEST, check=True, output_dir=str(tmp_path / "out"), **shop).failed
+    (history,) = tmp_path.glob("out/*/shop-temporary-access.csv")
+    assert all(reason in history.read_text(encoding="utf-8") for reason in ("INC-1", "INC-2", "INC-3"))
+
+
+def test_present_and_removed_directory_users_are_recognized(db: Database, shop: dict[str, Any]) -> None:
+    without_directory = {"roles": [{"name": "staff"}], "memberships": [{"role": "staff", "members": ["departed"]}]}
+    assert not db.reconcile(without_directory, **shop).failed
+    assert ask_shop(db, "pg_has_role('dora', 'staff', 'MEMBER') AND NOT pg_has_role('departed', 'staff', 'MEMBER')")
+
+    staff = {"role": "staff", "members": ["newcomer"], "manage_logins": True}
+    assert not db.reconcile({"roles": [{"name": "staff"}], "memberships": [staff]}, approve=True, **shop).failed
+    assert not db.attribute("dora", "rolcanlogin")
+
+
+def test_fingerprint_is_that_of_the_password(db: Database) -> None:
+    """A run discards a restored fingerprint, so this compares the values that an upgrade in place would."""
+    query = "SELECT system_identifier, role_oid, fingerprint FROM role_reconcile.password_fingerprint"
+    ((identifier, oid, recorded),) = db.state.execute(query).fetchall()
+    role = {"oid": oid, "role": "app", "encryption": "scram-sha-256", "password": PASSWORD}
+    assert fingerprint(KEY.encode(), system_identifier=identifier, **role) == recorded
+
+
+def test_saved_plan_is_applied_and_leaves_no_drift(db: Database, shop: dict[str, Any], tmp_path: Path) -> None:
+    manifest = ["access.yml", "next.yml"]
+    applied = run(db, tmp_path, "apply", manifest=manifest, plan="shop.plan", **SECRETS, **shop)
+    assert applied.status == 0, applied.output
+    assert "leaver" not in db.roles() and db.attribute("app", "rolpassword")
+    assert ask_shop(db, "has_table_privilege('billing', 'sales.orders', 'INSERT')")
+
+    reviewer = {**shop, "login_user": "reviewer", "plan_for": shop["login_user"]}
+    checked = run(db, tmp_path, "check_drift", manifest=manifest, **reviewer)
+    assert checked.status == 0, checked.output
+
+
+def test_export_is_current_and_its_checksum_is_accepted(db: Database, shop: dict[str, Any], tmp_path: Path) -> None:
+    file = tmp_path / "exported-shop.yml"
+    original = file.read_text(encoding="utf-8")
+    # The restore of a store ends its temporary memberships.
+    (statement,) = db.reconcile([str(file)], check=True, **shop).sql
+    assert statement.startswith('REVOKE "editors" FROM "ann"')
+    assert "is up to date" in run(db, tmp_path, "export", **shop).output
+
+    db.sql("CREATE ROLE newcomer")
+    edited = original.replace("{name: bi, login: true}", "{name: bi}")
+    file.write_text(edited, encoding="utf-8")
+    assert run(db, tmp_path, "export", **shop).status != 0
+    assert file.read_text(encoding="utf-8") == edited != original
+
+    file.write_text(original, encoding="utf-8")
+    assert run(db, tmp_path, "export", **shop).status == 0
+    assert "newcomer" in file.read_text(encoding="utf-8") and not list(tmp_path.glob("*.bak"))

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.closing import can
+from tests.support.closing import can, is_green
 from tests.support.harness import Database
 from tests.support.playbooks import Fence, Played, adapt_to_database, play, read_fences
 from tests.support.state_store import AdminLogin
@@ -135,3 +135,17 @@ def test_guide_keeps_the_column_and_other_tenants_unreadable(
     assert reader.play(apply).changed == 0
     check_protection(db, "email", "old_email")
     assert reader.position == len(STEPS)
+
+
+def test_partition_with_the_policies_of_its_parent_is_no_bypass(db: Database, admin_login: AdminLogin) -> None:
+    """The reference offers this instead of revoking the partition from the tenants."""
+    admin = admin_login()
+    policies = [line for line in SETUP.text.splitlines() if "ROW LEVEL SECURITY" in line or "CREATE POLICY" in line]
+    with db.connect(admin.get("login_user", "postgres")) as session:
+        session.execute(SETUP.text + ROWS)
+        tables = {"type": "table", "schema": "sales", "name": "orders*"}
+        manifest = {"grants": [{"role": ["acme", "globex", "support"], "privileges": "SELECT", "object": tables}]}
+        assert not is_green(db, manifest, admin)
+        session.execute("".join(policies).replace("sales.orders", "sales.orders_2026"))
+    assert is_green(db, manifest, admin)
+    assert db.connect("acme").execute("SELECT tenant FROM sales.orders_2026").fetchall() == [("acme",)]

@@ -360,12 +360,22 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_pa
         "CREATE MATERIALIZED VIEW public.totals AS SELECT sum(id) FROM sales.orders;"
         f"GRANT SELECT ON sales.orders TO etl; ALTER MATERIALIZED VIEW public.totals OWNER TO {view_owner}"
     )
+    db.connect(dbname="production").execute(
+        "CREATE TABLE sales.notes AS SELECT 1 AS id; ALTER TABLE sales.notes OWNER TO shop_owner;"
+        "ALTER TABLE sales.notes ENABLE ROW LEVEL SECURITY; CREATE ROLE backup LOGIN IN ROLE pg_read_all_data"
+    )
+    production = "dbname=production user=backup"
+    (dump,) = [command for command in list_commands("refresh-staging.md") if "pg_dump" in command]
+    assert not project.run(dump, **project.admin, PRODUCTION=production) and "row-level security" in project.output
+    db.sql("ALTER ROLE backup BYPASSRLS")
     project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
         adapted = command.replace("pg_stat_statements", "pg_stat_statements|uuid-ossp")
         if "--dbname" in command and view_owner != "shop_owner":
             adapted += " --username=postgres"  # As the guide advises for an owner without CREATE on the schema.
-        project.run_as_admin(adapted, PRODUCTION="dbname=production user=postgres")
+        project.run_as_admin(adapted, PRODUCTION=production)
+        if command == dump:
+            db.sql("DROP ROLE backup")  # It stands for a login of production, and would be drift on staging.
         if "--dbname" in command:
             assert (tmp_path / "shop.dump").stat().st_mode & 0o077 == 0
             (copy,) = re.findall(r"--dbname=(\w+)", command)
@@ -380,6 +390,7 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_pa
         session.execute("REFRESH MATERIALIZED VIEW totals")
         assert session.execute("TABLE totals").fetchall() == [(0,)]
     assert list(tmp_path.glob("shop.*")) == []
+    assert db.connect(dbname="shop").execute("TABLE sales.notes").fetchall() == [(1,)]
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
     assert project.run_job("gitlab", "drift"), project.output
@@ -459,6 +470,44 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     project.follow_readme("Find out who has access")
     assert "Database shop:" in project.output
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
+def test_first_pull_request_passes_with_the_membership_of_the_readme(db: Database, project: Project) -> None:
+    """The first script grants only the options that the first plan needs, and a retirement needs INHERIT too."""
+    db.sql(
+        f"ALTER DATABASE {db.name} OWNER TO access_admin; CREATE ROLE shop_owner; CREATE ROLE dana LOGIN",
+        "ALTER DATABASE shop OWNER TO shop_owner",
+    )
+    db.connect(dbname="shop").execute(
+        "CREATE SCHEMA app AUTHORIZATION shop_owner CREATE TABLE orders () CREATE TABLE notes ();"
+        "ALTER TABLE app.notes OWNER TO dana"
+    )
+    project.follow_readme(2)
+    check = "ansible-playbook site.yml --limit staging --check"
+    assert project.run(check, **project.admin, **SECRETS), project.output
+    project.paste_any_sql()
+    project.run_as_admin(check)
+    ((note, text),) = re.findall(r"If plans then say `(.*?)`, add\s+`(.*?)`", README)
+    assert note in project.output
+
+    entry = yaml.safe_load(text)
+    if db.version < 16:
+        entry["members"] = "access_admin"
+    cluster = project.path / "access/cluster.yml"
+    manifest = yaml.safe_load(cluster.read_bytes())
+    manifest["memberships"].append(entry)
+    cluster.write_text(yaml.safe_dump(manifest), encoding="utf-8")
+    project.run_as_admin(f"{check} && {check.removesuffix(' --check')}")
+    assert note not in project.output
+
+    manifest["roles"] = [role for role in manifest["roles"] if role["name"] != "dana"]
+    cluster.write_text(yaml.safe_dump(manifest), encoding="utf-8")
+    project.follow_readme("Offboard someone")
+    assert project.run("git init -b main && git remote add origin .")
+    project.merge_and_apply()
+    assert "dana" not in db.roles()
 
 
 @pytest.mark.slow

@@ -15,9 +15,7 @@ from tests.support.harness import Cluster, Database, Runner, start_another_serve
 from tests.support.playbooks import adapt_to_database, play, read_fences
 from tests.support.state_store import finish, start_client
 
-SETTINGS, SEARCH, CANDIDATES, LOGGING, STAGE, _UNDO = (
-    fence.text for fence in read_fences("how-to/unused-privileges.md")
-)
+SETTINGS, SEARCH, CANDIDATES, LOGGING, STAGE = (fence.text for fence in read_fences("how-to/unused-privileges.md"))
 
 SETUP = """
 CREATE ROLE pgloader_pg LOGIN; CREATE SCHEMA inventory; GRANT USAGE ON SCHEMA inventory TO pgloader_pg;

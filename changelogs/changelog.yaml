@@ -78,334 +78,466 @@ releases:
     release_date: '2026-12-29'
   2.0.0:
     changes:
+      release_summary: |
+        Version 2.0.0 can hide a column from a role that has the rest of the table, and checks that closed access is closed in effect.
+        With default settings, a run destroys nothing without an approval, and changes only the server that it names.
+
+        **To upgrade from 1.0.0,** make the edits below, then those under "Breaking changes" and "Security fixes". Some of these changes
+        alter a result without an error, so do not rely on a run to find them. Then continue with the steps of 3.0.0.
+
+        **Replace site.yml,** if you copied it from the starter project or the AWX guide. It silently ignores inventory settings
+        such as ``expected_system_identifier``, so an apply can differ from the checks. Before:
+
+        .. code-block:: yaml
+
+           - name: Manage access to PostgreSQL
+             hosts: clusters
+             vars_files: [secrets.yml]  # if you added it
+             vars: {logins: ..., secrets: ...}
+             tasks:
+               - pg_access.reconcile.pg_role_reconcile: {login_host: ..., passwords: ..., fingerprint_key: ...}
+
+        After, for the starter project:
+
+        .. code-block:: yaml
+
+           - name: Manage access to PostgreSQL
+             ansible.builtin.import_playbook: pg_access.reconcile.apply
+             vars:
+               pg_access_hosts: clusters
+               login_user: "{{ admin_login }}"
+               output_dir: output
+               logins: "{{ query('pg_access.reconcile.password_logins', manifest, databases=databases) }}"
+               secrets: "{{ logins | map('upper') | map('regex_replace', '^', 'ROLE_PASSWORD_') | list }}"
+               passwords: "{{ dict(logins | zip(query('ansible.builtin.env', *secrets), strict=true)) }}"
+               fingerprint_key: "{{ lookup('ansible.builtin.env', 'FINGERPRINT_KEY') }}"
+
+        In AWX, keep the import of ``check_awx_job``. The ``vars`` there are ``pg_access_hosts: all`` and the task's ``manifest``,
+        ``databases`` and ``exclude_databases``. In both cases:
+
+        - **Carry over** ``passwords``, ``fingerprint_key`` and any other option that you changed or added, into ``vars``. Without
+          ``passwords``, an apply succeeds, and at most warns that ``logins with managed_password were skipped``. Add ``strict=true`` to ``zip``, or an extra value from a lookup
+          becomes the next login's password. Give a lookup of a file an absolute path.
+        - **Carry over the contents of** ``vars_files`` into ``vars``, with each secret as a ``!vault`` value from
+          ``ansible-vault encrypt_string``. An import has no ``vars_files``, so the run would fail with an error such as
+          ``could not evaluate variable "passwords": 'etl_password' is undefined``.
+        - **Check your inventory for the variables that the apply now reads,** and rename any that are meant for something else:
+          ``adopt_schema_owners``, ``allow_cleartext``, ``allow_verifier_logging``, ``ca_cert``, ``expected_system_identifier``,
+          ``lock_timeout``, ``login_password``, ``login_unix_socket``, ``manifest_format``, ``plan_for``, ``ssl_rootcert``,
+          ``statement_timeout``, ``trial_apply`` and ``update_password``. The copy for AWX also ignored ``connect_params``,
+          ``fingerprint_key``, ``login_db``, ``login_host``, ``login_port``, ``login_user``, ``max_member_removals``, ``max_revokes``,
+          ``output_dir``, ``passwords``, ``plan``, ``reconciliation_mode``, ``session_role`` and ``ssl_mode``.
+        - **Move** ``group_vars`` and ``host_vars`` next to the inventory if they are only next to ``site.yml``, and run the playbook
+          from the directory that your manifest paths are relative to.
+
+        **You can hide a column.** If a role has a whole table, ``state: absent`` with ``columns`` now leaves it every other column:
+
+        .. code-block:: yaml
+
+           - {role: etl, privileges: SELECT, object: {type: table, schema: sales, name: "*"}, future: true}
+           - {role: etl, privileges: SELECT, object: {type: table, schema: sales, name: customers}, columns: email, state: absent}
+
+        In 1.0.0, the second entry had no effect. If you have one, the plan shows
+        ``- SELECT on column email of sales.customers (but not on the other columns)``, after which ``SELECT *`` fails for the role.
+        To keep the whole table, delete that entry.
+
+        **An entry with state: absent must hold in effect.** If its role has the privilege through PUBLIC, a group, a predefined role or
+        a default privilege, or as an owner or a superuser, an apply commits the rest and then fails with ``access_open``. Both checks fail too.
+
+        .. code-block:: text
+
+           role "alice" has SELECT on table sales.customers (country) through "analysts", despite state: absent
+
+        End the membership, take the role out of the entry, or revoke the privilege from the other holder too:
+
+        .. code-block:: yaml
+
+           # Before
+           - {role: alice, privileges: SELECT, object: {type: table, schema: sales, name: customers}, columns: country, state: absent}
+           # After
+           - {role: [alice, analysts], privileges: SELECT, object: {type: table, schema: sales, name: customers}, columns: country, state: absent}
+
+        **A schema or an object that an assertion names must exist.** Otherwise, the apply and the checks fail:
+
+        .. code-block:: text
+
+           table "sales.salaries" does not exist, so the assertion protects nothing
+
+        Correct the name, move the assertion to the manifest of the database that has the object, or set ``if_exists``:
+
+        .. code-block:: yaml
+
+           # Before
+           - {role: analysts, may_not: read, object: {type: table, schema: sales, name: salaries}}
+           # After
+           - {role: analysts, may_not: read, object: {type: table, schema: sales, name: salaries}, if_exists: true}
+
+        **An expiry also revokes the USAGE that its entry implied,** unless the role still needs it, and an expired role's default
+        privileges. If you have an ``until`` in the future, the drift check fails until you apply a plan with lines like this one. No edit is needed.
+
+        .. code-block:: text
+
+           ~ USAGE on schema sales expires at 2090-01-02 00:00:00+00, unless it is still needed
       breaking_changes:
-      - 'Assertions - a schema or an object that an assertion names must exist. Correct
-        the name, move the assertion to the manifest of the database that has the
-        object, or set ``if_exists: true``.'
-      - Blank values - null or an empty string is an error for every manifest key,
-        option and playbook variable whose omission would grant more, destroy more,
-        check less, or select another server or role. This includes ``until``, ``reassign_owned_to``,
-        ``plan``, a value in ``passwords``, a section without entries and, if ``PGHOST``,
-        ``PGHOSTADDR`` or a service would then select the server, ``login_host`` and
-        ``login_unix_socket``. Omit the key, use ``default(omit)``, or write ``[]``.
-        "Blank values" in ``docs/reference/manifest.md`` lists the exceptions.
-      - 'Closed access - ``exclusive: true`` fails if another role has the privilege
-        through a predefined role such as ``pg_read_all_data``, through a cloud service''s
-        role, on the whole table of an exclusive column, or from a global default
-        privilege. Add that role to the entry''s ``role``, or close its access as
-        the hint says.'
-      - 'Closed access - ``exclusive: true`` with ``name: "*"`` also revokes the other
-        roles'' default privileges in that schema. To keep them, set ``future: false``.'
-      - 'Closed access - ``inherit: false`` on a role or a membership fails if the
-        role inherits anyway. Give each of its inheriting memberships ``inherit: false``
-        or, as one with ``until`` requires, ``inherit: true``.'
-      - 'Closed access - ``state: absent`` fails if its role has the privilege through
-        PUBLIC, a group, a predefined role or a default privilege, or as an owner
-        or a superuser. Add the other holder to the entry''s ``role``, end the membership,
-        or take the role out of the entry. An entry that only keeps a direct grant
-        away may leave access through a group, if you declare that group under ``roles``.'
-      - 'Closed access - ``state: absent`` with ``columns`` replaces the role''s declared
-        privilege on the whole table with one on every other column, after which ``SELECT
-        *`` fails. To keep the whole table, delete that entry.'
-      - 'Closed access - ``state: absent`` with a missing name is an error despite
-        ``if_exists``, if a pattern would give the role that privilege on a further
-        object in the schema, which may be the renamed one. Correct the name, or delete
-        it.'
-      - 'Closed access - a plan stops at a guard if a pattern would give a role a
-        view, a materialized view or a partition that gets around its row security
-        or a hidden column. The drift check fails if the role has one already, also
-        with an export from 1.0.0. Name the object in an entry for that role, or close
-        it with ``except`` or ``state: absent``.'
-      - Connections - ``PGHOSTADDR`` is refused together with ``login_host`` or ``login_unix_socket``.
-        Unset it, or set ``hostaddr`` in ``connect_params``.
-      - Connections - a ``role`` in ``PGOPTIONS`` or in libpq's ``options`` is refused,
-        so use ``session_role``. ``default_transaction_read_only`` there is refused
-        in a task that can write. Remove it, or run in check mode.
-      - Connections - a list of hosts selects the primary. To plan on a standby, name
-        only that server, or set ``target_session_attrs`` in ``connect_params``. An
-        apply, an expiry run and a revocation of temporary access fail on a standby
-        even if they find nothing to change, so run them on the primary only.
-      - 'Connections - an empty CA file fails the connection, and so does a missing
-        one with ``ssl_mode: require``. Restore the file, or do not name one.'
-      - Directories - a group with a ranged member list, which could count as empty,
-        is refused unless ``memberOf`` confirms its members. Let the bind account
-        read that attribute, and request it in a search of your own.
-      - 'Directories - a member that is listed under both ``members`` and ``except``
-        of an entry with ``manage_logins`` is no longer created, given LOGIN or recorded
-        as a directory user. Declare it in ``roles`` if it has to be created. If an
-        earlier run gave it LOGIN by mistake, declare it with ``login: false``.'
-      - 'Directories - the ``ldap_sync`` playbook and the ``ldap_manifest`` filter
-        count a user''s primary group in Active Directory as a membership. If you
-        map ``Domain Users``, or a group that contains it, nearly every account now
-        gets a login, so map a narrower group. Let the bind account read ``primaryGroupID``
-        and ``objectSid``. In a search of your own, request both, and add ``base64_attributes:
-        [objectSid]``. That option, which the playbook sets too, requires ``community.general``
-        7.0.0 or later.'
-      - Expiries - a role that can create objects in a schema through an expiring
-        group gets USAGE on it directly from the next apply, and keeps that only if
-        it owns objects there at the expiry.
-      - 'Expiries - if a manifest has an ``until`` in the future, the first plan records
-        the implied USAGE and the default privileges that end with it, and the drift
-        check fails until you apply that plan. Outside managed schemas, a USAGE that
-        1.0.0 has implied does not expire, so revoke it with ``state: absent`` once
-        the role no longer needs it.'
-      - Expiries - the guards and ``max_revokes`` count the existing objects on which
-        the expiry of a role's default privileges revokes a privilege. If a role's
-        ``until`` stops the plan, check the date, and approve the plan or raise the
-        limit.
-      - Expiries - with ``session_role``, the login's own memberships expire with
-        their groups, like those of any member. If the task needs such a membership,
-        declare it for the ``session_role`` instead.
-      - Exports - an export fails if the default ``state_db`` refuses the login, except
-        on a known managed service without signs of a store. It used to write expiring
-        access as permanent. Let the login connect to ``postgres`` or, if the cluster
-        has no store, set ``state_db`` to the exported database.
-      - Exports - an export fails instead of replacing a file that has been edited
-        or is not an export. Choose another ``dest``, or delete the file first. A
-        file from 1.0.0 has no checksum in its first line, so it is replaced if it
-        still has the layout of an export, and a copy is kept in a ``.bak`` file.
-      - Finding codes - an assertion's missing object is reported as ``access_open``
-        instead of ``no_match``, so a playbook that tests for the latter passes despite
-        it. ``owner_keeps_privileges``, ``membership_inherits`` and, except for an
-        expiry, ``access_remains`` are now ``access_open`` too, and ``row_security_bypassed``
-        is ``restriction_bypassed``. Update any playbook that tests for these codes.
-      - Guards - a plan stops if a membership, BYPASSRLS or SUPERUSER changes the
-        row security policies that apply to a view that roles other than its owner
-        use. Approve the plan if the new rows are correct, or first give the view
-        an owner of its own, as ``docs/how-to/fix-owners.md`` shows. A request for
-        temporary access fails in that case, which every plan announces with ``temporary_access_unusable``.
-        Transfer the view to a role that is not eligible.
-      - Guards - a plan stops if it revokes undeclared privileges on a renamed table
-        whose old name now belongs to a view. List both names in the manifest, or
-        approve the plan.
-      - Manifests - a directory's files are read whatever the case of their suffix,
-        as in ``AUDIT.YML``, and a name such as ``audit.yml.txt`` or a manifest with
-        the suffix ``.json`` is an error there. Rename or move any such file.
-      - Manifests - a name or pattern that is enclosed in curly quotes, or begins
-        or ends with a space or an invisible character, is an error unless it matches
-        something, and always in the offline check. Retype it. If a role or object
-        really has such a name, take its entry from a new export.
-      - Manifests - a name or pattern that matches nothing is an error if it would
-        match an existing role, schema, object or database apart from a slip, such
-        as its case, a stray character at either end, commas instead of a list, a
-        LIKE wildcard or a schema prefix. Correct the name. If the two differ on purpose,
-        name the existing one too, and delete a retirement whose role is gone. Such
-        a directory user is omitted with a warning. See "Near misses" in ``docs/reference/manifest.md``.
-      - Manifests - an unquoted element of ``search_path`` or ``temp_tablespaces``
-        cannot have capitals. Write it in lowercase, as ``ALTER ROLE`` reads it, or
-        enclose it in double quotes within the value to keep the current setting.
-      - Manifests - the size, the nesting and the expanded entries are limited, for
-        example to 32 MiB for a file and to 500,000 entries. Split a larger manifest
-        by database. See "Limits" in ``docs/reference/manifest.md``.
-      - Passwords - a plan fails if ``pg_stat_statements`` or nested statement logging
-        would record a password verifier. Run the suggested ``GRANT SET ON PARAMETER``,
-        or set the new option ``allow_verifier_logging`` if nobody can.
-      - 'Passwords - a plan that sends a password fails if the admin login cannot
-        use PL/pgSQL, because the server log could record the verifier or, with ``password_encryption:
-        server``, the password itself. Run the suggested SQL. If nobody can, set ``allow_verifier_logging``,
-        which permits only verifiers.'
-      - Passwords - an apply whose plan is refused, stops at a guard or names a missing
-        object still sets the changed passwords of existing logins, and then fails.
-        Check mode announces that with the warning ``rotation_proceeds``. If a new
-        password must wait for another change, apply that change before you change
-        the secret. A stale digest permits the rotation only if you set ``expected_system_identifier``.
-        Such a task is ``changed``, and its ``error_code`` is ``partially_applied``
-        unless it is ``unsafe_plan`` or ``plan_too_large``. A playbook that tests
-        for another code, such as ``not_approved``, must look in ``findings[].code``.
-      - Playbooks - ``check_drift`` and ``check_pull_request`` also read ``update_password``,
-        ``allow_cleartext`` and ``allow_verifier_logging``. Rename any such variable
-        that is meant for another role.
-      - Playbooks - ``check_drift`` reads ``output_dir``, and writes the access review
-        and the reports there, but no scripts. If your inventory sets a directory
-        that the drift job cannot create, give that job another one.
-      - Playbooks - an imported playbook of the collection fails if ``group_vars``
-        or ``host_vars`` next to the importing playbook would change one of its variables.
-        It used to ignore them, and could check another server or database. Move those
-        variables to the inventory or next to it, and rename any that are meant for
-        something else.
-      - 'Playbooks - every playbook that connects obeys ``expected_system_identifier``,
-        and verifies the server with the variable ``ca_cert`` or ``ssl_rootcert``
-        if the connection has no other CA file. If yours is meant for another service,
-        set ``sslrootcert`` in ``connect_params``, or ``ssl_mode: disable``.'
-      - Retirements - one that drops any object, including a policy or a user mapping,
-        stops at a guard. So does one that may let a view in a database outside the
-        task show more rows. Run with ``--check``, and pass the ``pg_access_approve``
-        value that it prints.
-      - Scripts - new scripts refuse a physical clone, and a login for which a GRANT
-        or REVOKE would have no effect. After a restart of the server, connect with
-        the host and the port in the header. After a failover, add ``-v elsewhere=1``.
-      - Sessions - a plan script terminates the sessions that an apply would, instead
-        of only listing the statements in its header. Run it as a member of ``pg_signal_backend``,
-        or it fails after its commit if such a session is open.
-      - Sessions - removing a login from a group, directly or through a nested group,
-        terminates its sessions if its ``role`` setting names the group, or if it
-        could use the group only through SET ROLE. They used to keep the group's privileges.
-        Grant ``pg_signal_backend`` to the admin login, or the apply fails after its
-        commit if such a session is open.
-      - State store - a plan that would create a second store fails, and so does an
-        export that finds the store elsewhere or cannot read it. Set the same ``state_db``
-        in every task, and export as the admin login or as a role with ``state_reader``
-        and the same ``state_owner``. If a cluster already has two stores, apply every
-        manifest with one ``state_db``, run ``revoke_expired`` for the other until
-        its temporary memberships have ended, and then drop its schema ``role_reconcile``.
-      - State store - if ``state_db`` refuses the login and appears to have a state
-        store, an apply fails after it has applied its plan, and so do the checks,
-        unless they use ``plan_for``. It used to leave expired access in place and
-        succeed. Let the login connect to that database or, if it has no store, set
-        ``state_db`` to one that accepts the login.
-      - 'pgroles files - as in pgroles, ``"*"`` no longer covers foreign tables, and
-        undeclared privileges on them are no longer revoked. Those that an earlier
-        apply has granted stay. To revoke them, list the schema under ``schemas``
-        in an inline manifest. To grant a privilege on a foreign table, name it with
-        ``type: table``.'
-      bugfixes:
-      - AWX - a failed request to the API is attributed to the token only for the
-        statuses 401 and 403.
-      - AWX - workflow jobs pass their check in the fork Ascender, which omits variables
-        from its job lists.
-      - Assertions - in ``pg_temporary_access``, a ``row_security`` assertion no longer
-        covers the tables in an extension's schema unless it names them, as in ``pg_role_reconcile``.
-      - Connections - a service with an empty item in ``port`` fails over to its other
-        hosts.
-      - Connections - all connections of a task go to the server that the first one
-        reached.
-      - Connections - wherever a ``hostaddr`` selects the server, the output and the
-        scripts name that address.
-      - Directories - a truncated group that is neither mapped nor nested in a mapped
-        one no longer fails the run.
-      - Expiries - a lasting grant no longer relies on an expiring USAGE of PUBLIC.
-      - Expiries - adding ``until`` to INSERT on ``"*"`` also revokes the default
-        privilege on sequences that it implied.
-      - Expiries - an expiry no longer breaks the foreign key checks on the tables
-        that the role owns.
-      - Expiries - the summary no longer advises deleting an assertion, or a role
-        that other entries would then grant access.
-      - Hints - the ``default_privileges`` entry in the warning ``public_on_future_objects``
-        quotes role names as YAML requires.
-      - Manifests - JSON with an escaped emoji is read, and a time zone offset such
-        as ``+01:75`` is refused in a file.
-      - Manifests - the error for an encoding other than UTF-8, a control character
-        or an indenting tab names the file, the line and the cause.
-      - Plans - a plan file can have a byte order mark.
-      - Plans - one that leaves a database out no longer says that an override is
-        unneeded.
-      - Retirements - a retirement, whether by an apply or by a script, no longer
-        drops an object that another session commits just before ``DROP OWNED``. Replace
-        the scripts that you have saved but not run. A new script also fails if an
-        event trigger drops an object during ``DROP OWNED``, so disable such a trigger
-        for it.
-      - Retirements - an object that the role receives while the run is in progress
-        is no longer dropped.
-      - State store - a run that could not write to the store after its commit no
-        longer reports those records as written.
-      - State store - after a restore into a server from the same image, records no
-        longer refer to the roles that have their old OIDs.
-      - State store - the ``managed_password`` record of a login that no longer exists,
-        as after an undo script, neither fails the drift check nor blocks a rotation.
-        The next plan that needs approval deletes it.
-      - '``who_can`` and pg_access_info - they list the memberships that a role''s
-        creator has in it, and the privileges from them. They omitted the admin login
-        and its members, even if these could use the object.'
-      major_changes:
-      - 'Closed access - ``state: absent``, ``exclusive: true`` and ``inherit: false``
-        must hold for effective access. A plan that would open the access fails with
-        ``access_open``. If it is open already, an apply commits the rest and then
-        fails, and so do both checks. The entries of a pgroles file only cause a note.
-        See ``docs/reference/closed-access.md``.'
-      - Expiries - an expiry also revokes the USAGE that the entry implied, unless
-        the role still needs it, and an expired role's default privileges. The drift
-        check then passes without another apply. If the role keeps its USAGE on a
-        schema because it owns objects there, the run warns with ``owner_keeps_usage``.
-      minor_changes:
-      - Access review - a run renames a CSV file in ``output_dir`` that has been edited,
-        with a warning, instead of replacing it. It does so once for each review from
-        1.0.0, whose edits it cannot detect.
-      - Access review - the CSV file has two more columns at the end, ``reason`` and
-        ``role reason``, and the JSON file has them too. The other columns and the
-        row IDs are unchanged.
-      - Connections - pg_access_info, pg_role_export and pg_temporary_access accept
-        ``expected_system_identifier``.
-      - Connections - the hint for a failed login says if the password has stray whitespace,
-        and if libpq has ignored the password file because of its permissions.
-      - Expiries - a plan that records one names the role's views and SECURITY DEFINER
-        functions that other roles can use.
-      - Expiries - the run that revokes expired or temporary access says how late
-        it was, and warns with ``expiry_late`` after 30 minutes. The starter's README
-        explains how late its schedules can be, and how to hand them over.
-      - Output - ``--diff`` quotes strings as an export does, for example those with
-        a space. It parses to the same data as before.
-      - Passwords - a login with ``managed_password`` needs no secret once its ``until``
-        has passed, and the ``password_logins`` lookup omits it.
-      - Performance - exports, pg_access_info and temporary access requests read up
-        to four databases at a time.
-      - Performance - plans with thousands of column grants, reports with many passwords
-        or databases, and pg_access_info without ``roles`` or ``tables`` take less
-        time or memory.
-      - Performance - tasks wait for fewer network round trips. With ``databases``,
-        up to four databases are applied at a time, so they no longer commit in the
-        order of their names. Results keep that order, and an apply needs no more
-        connections than its planning.
-      - 'Plans - a declared privilege is flagged if it needs a USAGE that ``state:
-        absent`` revokes.'
-      - Plans - narrowing a privilege to some columns names the columns that each
-        role loses. In ``access_changes``, an item with ``only_columns`` lists them
-        in ``columns``, which used to be empty.
-      - Plans - the row security policies that start or stop applying to a role through
-        its memberships are named, also for temporary access. Their items in ``access_changes``
-        have no privileges.
-      - Playbooks - the new ``apply`` playbook applies manifests with the variables
-        that the checks read.
-      - Retirements - if a manifest entry can give the admin login a missing privilege,
-        the hint offers it before any SQL.
-      - Retirements - the plan names the roles that lose the retired role's default
-        privileges, unless those of the new owner give them the same.
-      - Starter project - the GitHub workflows no longer need ``setup-python`` or
-        Git 2.38. Its README lists the remaining requirements.
-      - pgroles files - if advice names a key that a pgroles file or the operator's
-        resources refuse, a further sentence says where it belongs.
-      release_summary: "With default settings, a run now destroys nothing without
-        an approval, and changes only the server that it names.\nAccess that the manifest
-        closes must be closed in effect, a misspelled name or a blank value is an
-        error, and expiries\nand password rotations need no further apply.\n\nState
-        stores, plan files and exports from 1.0.0 need no migration. To upgrade:\n\n1.
-        Make the edits that the breaking changes require in your manifests, inventory
-        and playbooks. Do not rely on step 4 to\n   find them, because some change
-        a result without an error.\n2. If you copied ``site.yml`` from the starter
-        project or the AWX guide, replace it as described under \"Security\n   fixes\".
-        If you copied ``audit.yml`` from the audit guide, replace ``no_match`` with
-        ``access_open`` in it.\n3. Install this version in all jobs at once, including
-        the one that runs ``revoke_expired``.\n4. Run with ``--check``, and review
-        the plan and its warnings. A plan that 1.0.0 saved is stale if its manifest
-        has an\n   ``until``, or if it terminates sessions in one of the new ways or has a
-        name or a comment that is now escaped for job logs.\n5. Apply that plan, even if the
-        manifest is unchanged, and run the drift check.\n6. If you have run suggested
-        SQL that created a role on PostgreSQL 16 or later, revoke the admin login's
-        membership as\n   described under \"Security fixes\".\n"
+      - |
+        **Closed access**
+
+        - A plan that would open access despite ``state: absent``, ``exclusive: true`` or ``inherit: false`` fails with ``access_open`` before
+          it changes anything. The entries of a pgroles file only cause a note. An entry that only keeps a direct grant away may leave access through
+          a group that you declare under ``roles``, except to a hidden column.
+        - ``exclusive: true`` fails if another role has the privilege through a predefined role such as ``pg_read_all_data``, through a cloud
+          service's role, on the whole table of an exclusive column, or from a global default privilege. Add that role to the entry, or follow the hint.
+        - ``exclusive: true`` with ``name: "*"`` also revokes the other roles' default privileges in that schema. To keep them, set ``future: false``.
+        - ``inherit: false`` on a role or a membership fails if the role inherits anyway. Give each of its inheriting memberships
+          ``inherit: false`` or, as one with ``until`` requires, ``inherit: true``.
+        - A view or a partition that gets around row security or a hidden column stops a plan at a guard, or fails the drift check if the role
+          has it already, also in an export from 1.0.0. Add ``allow_bypass``, as the summary of 3.0.0 shows.
+      - |
+        **Connections**
+
+        - ``PGHOSTADDR`` is refused together with ``login_host`` or ``login_unix_socket``. Unset it, or set ``hostaddr`` in ``connect_params``.
+        - ``PGOPTIONS`` and libpq's ``options`` cannot set ``role``, so use ``session_role``. They can set ``default_transaction_read_only``
+          only for a task that cannot write, as in check mode.
+        - A list of hosts selects the primary. To plan on a standby, name only that server, or set ``target_session_attrs`` in
+          ``connect_params``. Run applies, expiry jobs and revocations of temporary access only on the primary, because they always fail on a standby.
+        - An empty CA file fails the connection, and so does a missing one with ``ssl_mode: require``. Restore the file, or do not name one.
+      - |
+        **Expiring access**
+
+        - Outside managed schemas, a USAGE that 1.0.0 has implied does not expire. Revoke it with ``state: absent`` once the role no longer needs it.
+        - A role that can create objects in a schema through an expiring group gets USAGE on it directly, and keeps that only if it owns objects
+          there at the expiry, with the warning ``owner_keeps_usage``.
+        - The guards and ``max_revokes`` count the objects that a role loses when its default privileges expire. If an ``until`` stops the plan,
+          check the date, and approve the plan or raise the limit.
+        - With ``session_role``, the login's own memberships expire with their groups. If the task needs one, declare it for the ``session_role`` instead.
+      - |
+        **Exports and the state store**
+
+        - An export no longer replaces a file that has been edited or is not an export. Choose another ``dest``, or delete the file. An export from
+          1.0.0 is replaced if it still has its layout, and a copy is kept in a ``.bak`` file.
+        - An export fails if the default ``state_db`` refuses the login, except on a known managed service without signs of a store, because
+          it would write expiring access as permanent. If that database appears to have a store, an apply also fails, after its commit, and so do checks without
+          ``plan_for``. Let the login connect or, if there is no store, set ``state_db`` to a database that accepts it.
+        - A plan that would create a second store fails, and so does an export that finds the store elsewhere or cannot read it. Set the same
+          ``state_db`` in every task, and export as the admin login, or as a role with ``state_reader`` and the same ``state_owner``.
+        - If a cluster already has two stores, apply every manifest with one ``state_db``. Run ``revoke_expired`` for the other until its
+          temporary memberships have expired, and then drop its schema ``role_reconcile``.
+      - |
+        **LDAP and Active Directory**
+
+        - ``ldap_sync`` requires ``community.general`` 7.0.0 or later.
+        - A user's primary group in Active Directory counts as a membership. If you map ``Domain Users``, or a group that contains it, nearly
+          every account gets a login, so map a narrower group.
+        - Let the bind account read ``primaryGroupID``, ``objectSid`` and ``memberOf``. Without the last, a large group with a truncated member list is
+          refused. In a search of your own, request all three, and add ``base64_attributes: [objectSid]``.
+        - A member that is under both ``members`` and ``except`` of an entry with ``manage_logins`` is no longer created, given LOGIN or treated as a directory user.
+          Declare it in ``roles``, with ``login: false`` if it got LOGIN by mistake.
+      - |
+        **Manifests**
+
+        - Null or an empty string is an error, such as ``until (line 13): must not be empty``, wherever the default could do harm. This includes
+          ``until``, ``reassign_owned_to``, ``plan``, a value in ``passwords``, a section without entries, and ``login_host`` or
+          ``login_unix_socket`` if the environment would then select the server. Omit the key, use ``default(omit)``, or write ``[]``.
+        - A name or pattern that matches nothing is an error if it looks like a typo for an existing one, as with the wrong case, a stray character,
+          commas instead of a list, a LIKE wildcard or a schema prefix. Correct it. If the two differ on purpose, name the existing one too, and delete a
+          retirement whose role is gone. Such a directory user is omitted with a warning.
+        - A name in curly quotes, or with a space or an invisible character at either end, is an error unless it matches something, and always in
+          the offline check. Retype it or, if it is correct, take its entry from a new export.
+        - In a directory of manifests, ``AUDIT.YML`` is now read, and ``audit.yml.txt`` or a ``.json`` manifest is an error. Rename or move such files.
+        - An unquoted element of ``search_path`` or ``temp_tablespaces`` cannot have capitals. Write it in lowercase, or in double quotes
+          within the value to keep the current setting.
+        - In a pgroles file, ``"*"`` no longer covers foreign tables, so name one with ``type: table`` to grant it. Undeclared privileges on
+          them stay, unless you list the schema under ``schemas`` in an inline manifest.
+      - |
+        **Passwords**
+
+        - A plan fails if ``pg_stat_statements`` or the server log could record a password or its verifier, or if the admin login cannot use
+          PL/pgSQL. Run the suggested SQL. If nobody can, set ``allow_verifier_logging``, which permits only verifiers.
+        - An apply that is refused, stops at a guard or names a missing object still sets the changed passwords of existing logins, and then fails.
+          With a stale digest, it does so only if you set ``expected_system_identifier``. Check mode warns with ``rotation_proceeds``. If a
+          password must wait for another change, apply that before you change the secret.
+      - |
+        **Playbooks**
+
+        - An imported playbook fails with ``an imported playbook cannot see these variables`` instead of ignoring the ``group_vars`` or
+          ``host_vars`` next to the importing one. Move them next to the inventory, and rename any that are meant for something else.
+        - Both checks also read ``update_password``, ``allow_cleartext`` and ``allow_verifier_logging``. Rename any that is meant for something else.
+        - ``check_drift`` writes the access review and the reports to ``output_dir``. If the drift job cannot create that directory, give it another one.
+        - Every playbook that connects obeys ``expected_system_identifier``, and verifies the server with ``ca_cert`` or ``ssl_rootcert`` if it has
+          no other CA file. If yours is meant for another service, rename it, or set ``sslrootcert`` in ``connect_params``.
+        - An assertion's missing object has the code ``access_open``. **Replace** ``no_match`` **with it in your copy of** ``audit.yml``, which
+          otherwise passes. ``owner_keeps_privileges``, ``membership_inherits`` and, except for an expiry, ``access_remains`` are
+          ``access_open`` too, and ``row_security_bypassed`` is ``restriction_bypassed``.
+        - A failed apply that has set passwords is ``changed``, and its ``error_code`` is ``partially_applied`` unless it is ``unsafe_plan`` or
+          ``plan_too_large``. Look for another code, such as ``not_approved``, in ``findings[].code``.
+      - |
+        **Risky plans** stop at a guard in more cases. To approve one, pass the ``pg_access_approve`` value that ``--check`` prints.
+
+        - A retirement drops any object, even a policy or a user mapping, or may let a view in a database outside the task show more rows.
+        - Undeclared privileges are revoked on a renamed table whose old name now belongs to a view. To keep them, list both names.
+        - A membership, BYPASSRLS or SUPERUSER changes the row security policies that apply to the owner of a view that other roles use. A request
+          for temporary access fails in that case, as plans announce with ``temporary_access_unusable``. Transfer the view to an owner of its own
+          that is not eligible, as ``docs/how-to/fix-owners.md`` shows.
+      - |
+        **Scripts and sessions**
+
+        - Replace the retirement scripts that you have saved but not run, because they can drop an object that another session has just created. A new
+          one fails if an event trigger drops an object during ``DROP OWNED``, so disable such a trigger for it.
+        - A script refuses a physical clone, and a login for which a GRANT or REVOKE would have no effect. After a restart, connect with the
+          host and the port in its header. After a failover, add ``-v elsewhere=1``.
+        - Removing a login from a group, even a nested one, terminates its sessions if its ``role`` setting names the group, or if it could use the
+          group only through SET ROLE. A plan script now terminates the same sessions as an apply. Grant ``pg_signal_backend`` to the admin login and to
+          whoever runs scripts, or they fail after the commit.
       security_fixes:
-      - Assertions - ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` counts as superuser
-        access.
-      - Job logs - a name such as ``::error::x``, ``##[error]x`` or ``##vso[...]``
-        is escaped in printed text and in SQL, so that the runner of GitHub Actions
-        or Azure Pipelines does not take it for a command.
-      - Passwords - if your playbook pairs logins with a lookup's values, add ``strict=true``
-        to its ``zip`` filter, as the starter project does. Otherwise, an extra value
-        becomes the next login's password.
-      - Starter project - GitLab can truncate a password at a ``$``. In a pipeline
-        that you have set up, mask each secret and clear its "Expand variable reference".
-      - Suggested SQL - adding ADMIN OPTION to a membership from another grantor no
-        longer adds INHERIT and SET too.
-      - Suggested SQL - on PostgreSQL 16 and later, a script that created a role let
-        the admin login inherit its privileges, whatever that login's ``createrole_self_grant``.
-        If you have run one, list the admin login's memberships with psql's ``\drg``.
-        For each role whose privileges it inherits but does not need, have it run
+      - ALTER SYSTEM on PostgreSQL 19's ``hosts_file`` counts as superuser access in assertions.
+      - GitLab can truncate a password at a ``$``. In the starter's pipeline, mask each secret and clear its "Expand variable reference".
+      - >-
+        Names such as ``::error::x`` or ``##vso[...]`` are escaped in printed text and in SQL, so that GitHub Actions or Azure Pipelines
+        does not take them for commands.
+      - >-
+        Suggested SQL that created a role on PostgreSQL 16 or later let the admin login inherit its privileges. If you have run such a script, list the
+        admin login's memberships with psql's ``\drg``. For each role whose privileges it inherits but does not need, have it run
         ``REVOKE name FROM CURRENT_USER``. It keeps ADMIN OPTION.
-      - '``site.yml`` of the starter project and of the AWX guide - it ignored settings
-        in the inventory, such as ``expected_system_identifier``. Replace your copy
-        with ``examples/starter/site.yml`` or the one in ``docs/how-to/awx.md``, which
-        import the new ``apply`` playbook. Like the checks, that resolves paths against
-        the current directory, and reads only the ``group_vars`` and ``host_vars``
-        next to the inventory, so move any that are next to ``site.yml`` first. Give
-        a lookup in its variables an absolute path.'
+      - Suggested SQL that adds ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.
+      minor_changes:
+      - |
+        **Access reviews**
+
+        - The CSV and JSON files have the further columns ``reason`` and ``role reason``.
+        - An edited CSV file is renamed with a warning instead of being replaced. So is each review from 1.0.0, once.
+      - |
+        **Connections and pipelines**
+
+        - All modules accept ``expected_system_identifier``.
+        - The hint for a failed login points out stray whitespace in the password, and a password file that libpq ignores.
+        - The starter's GitHub workflows no longer need ``setup-python`` or Git 2.38.
+        - Tasks need fewer round trips, and less time or memory on large clusters. They work on several databases at a time, which therefore no longer commit in the
+          order of their names.
+      - |
+        **Expiring access**
+
+        - A run says how late it has revoked access, and warns with ``expiry_late`` after 30 minutes.
+        - A plan that records an expiry names the role's views and SECURITY DEFINER functions that other roles can use.
+        - An expired login with ``managed_password`` needs no secret, and the ``password_logins`` lookup omits it.
+      - |
+        **Plans**
+
+        - A plan names the columns that a role loses, the row security policies that start or stop applying to it, and the roles that lose a retired
+          role's default privileges. In ``access_changes``, an item with ``only_columns`` now has ``columns``, and one for a policy has no privileges.
+        - A plan flags a privilege that needs a USAGE that ``state: absent`` revokes.
+        - If a retirement needs a privilege that a manifest entry can grant, the hint offers that entry before any SQL.
+        - ``--diff`` quotes strings as an export does.
+      bugfixes:
+      - |
+        **AWX**
+
+        - Workflow jobs pass their check in the fork Ascender.
+        - A failed API request is attributed to the token only for the statuses 401 and 403.
+      - |
+        **Connections**
+
+        - All connections of a task go to the same server, and the output names the ``hostaddr`` that selects it.
+        - A service with an empty item in ``port`` fails over to its other hosts.
+      - |
+        **Expiring access**
+
+        - An expiry no longer breaks the foreign key checks on the role's tables, or a lasting grant that relied on a USAGE of PUBLIC.
+        - Adding ``until`` to INSERT on ``"*"`` also revokes the implied default privilege on sequences.
+        - The summary no longer advises deleting an assertion, or a role that other entries would then grant access.
+        - In a request for temporary access, a ``row_security`` assertion covers an extension's tables only if it names them.
+      - |
+        **Files and output**
+
+        - A JSON manifest can have an escaped emoji, and a plan file a byte order mark. A time zone offset such as ``+01:75`` is refused.
+        - The error for a wrong encoding, a control character or a tab names the file and the line.
+        - The hint of ``public_on_future_objects`` quotes role names as YAML requires.
+        - A plan that leaves a database out no longer says that an override is unneeded.
+        - ``who_can`` and ``pg_access_info`` list the access that a role's creator, such as the admin login, has through that role.
+      - |
+        **Roles and the state store**
+
+        - A retirement no longer drops an object that the role receives during the run.
+        - A truncated directory group that is neither mapped nor nested in a mapped one no longer fails the run.
+        - The ``managed_password`` record of a dropped login neither fails the drift check nor blocks a rotation.
+        - After a restore into a server from the same image, records no longer refer to the roles that have their old OIDs.
+        - A run no longer reports records that it could not write.
     fragments:
     - 2.0.0.yml
     release_date: '2027-01-05'
+  3.0.0:
+    changes:
+      release_summary: |
+        Version 3.0.0 keeps hidden columns and closed tables closed after a migration, and accepts a way around row security or a hidden column
+        only with ``allow_bypass: true``. State stores, exports and scripts of earlier versions need no migration. A saved plan
+        is stale only if this version plans something else.
+
+        **To upgrade from 1.0.0,** first read the section for 2.0.0 and make its edits on a branch, without installing that version. Then follow the same steps.
+
+        **To upgrade from 2.0.0:**
+
+        1. On a branch, set the version in ``requirements.yml`` to 3.0.0, and run ``ansible-galaxy collection install --force -r requirements.yml``.
+        2. Make the edits below, and those under "Breaking changes" that concern you.
+        3. Run ``ansible-playbook site.yml --check``. Review the revocations, follow the hints of the warnings, and repeat until you agree with the plan.
+        4. Merge the edits, and switch all jobs to this version at once, including the one that runs ``revoke_expired`` and any execution environment.
+           Earlier versions refuse ``allow_bypass``, and 1.0.0 discards some of the new expiries without revoking them.
+        5. If you use ``ldap_sync``, run it before any other apply, with a new plan if it needs one, so that it records all of its memberships.
+           Until then, other plans can revoke them.
+        6. Plan again and apply, even if the manifest is unchanged. Then run the drift check, which is ``drift.yml`` in the starter project.
+
+        **A view or a partition that gets around row security or a hidden column needs allow_bypass.** Naming it in an entry, as exports of 2.0.0 do,
+        is no longer enough. Every run warns, and the drift check fails:
+
+        .. code-block:: text
+
+           roles "bi", "etl", "shop_app" can bypass row security on sales.orders through sales.totals
+
+        If these roles should have the object, paste the entry at the end of the hint into that database's ``grants``, or add the key to an entry that
+        names only that object. On ``"*"``, it would also accept every later view.
+
+        .. code-block:: yaml
+
+           # Before
+           - {role: [bi, etl, shop_app], privileges: SELECT, object: {type: view, schema: sales, name: totals}}
+           # After
+           - {role: [bi, etl, shop_app], privileges: SELECT, object: {type: view, schema: sales, name: totals}, allow_bypass: true}
+
+        If they should not, set ``security_invoker`` on the view, or revoke it with ``state: absent``. Until then, applies, expiries and rotations continue,
+        but the grant on a recreated object stops at a guard. For a pgroles file, put the entry in an inline manifest after it.
+
+        **A hidden column is also revoked on the partitions and children that an entry names,** and so is a generated column that is computed from it.
+        The plan warns, and stops at a guard if a login that loses the column is connected or undeclared:
+
+        .. code-block:: text
+
+           role "bi" will not have SELECT on column "ip" of sales.events_1, because it is hidden on the parent table
+
+        To hide it there too, apply the plan. To keep the access, first add the entry from the hint:
+
+        .. code-block:: yaml
+
+           # Before
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: [events, events_1]}}
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: events}, columns: ip, state: absent}
+           # After, in addition
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: events_1}, columns: ip, if_exists: true, allow_bypass: true}
+
+        **A locked login stays locked.** If ``CONNECTION LIMIT 0`` or a past ``VALID UNTIL`` keeps a login out, and its entry omits that key, the plan
+        stops at a guard:
+
+        .. code-block:: text
+
+           role "bi" could log in again: its CONNECTION LIMIT is 0, but its entry omits connection_limit
+
+        Set ``connection_limit`` or ``password_valid_until`` to the current value to keep the lock, or to ``-1`` or ``infinity`` to lift it:
+
+        .. code-block:: yaml
+
+           # Before
+           - {name: bi, login: true}
+           # After
+           - {name: bi, login: true, connection_limit: 0}
+      major_changes:
+      - >-
+        Closed tables and hidden columns stay closed after a migration. If a pattern would give a role a renamed table, a detached partition or a renamed
+        column that was closed to it, the plan stops at a guard, whose hint has the entry that keeps it closed. A missing name with ``state: absent``
+        and ``if_exists``, such as a table that only one tenant has, no longer fails the run. See ``docs/how-to/personal-data.md``.
+      - >-
+        One entry with ``allow_bypass: true``, also in a profile, accepts a reporting schema or daily partitions for good, because it covers the members
+        of its roles, later matches of its pattern and later partitions of its table. The access review has the new last column ``accepted bypass``.
+      breaking_changes:
+      - |
+        **Closed access and row security**
+
+        - These objects also need ``allow_bypass``, or they stop a plan or fail the drift check: a rule, a view of a partition, a view that a role reaches after
+          SET ROLE, a view of a table that ``state: absent`` takes out of a pattern, and a view of a catalog such as ``pg_authid``.
+        - ``except`` revokes the privilege from its entry's roles even in a schema that is not under ``schemas``, and fails with
+          ``insufficient_privilege`` if the admin login cannot. To keep the privilege, grant the object in another entry, or give the role
+          ``privilege_reconciliation: additive``.
+        - A role with ``except`` or ``state: absent`` in a schema no longer gets new partitions through a pattern with ``future: false`` that gives it their
+          parent. If it queries them directly, as ``pg_dump`` does, add an entry that matches only them, such as ``name: "events_p*"``.
+        - A membership or a group's grant that opens a table with ``state: absent`` for a member stops at a guard. Approve the plan, or delete the entry.
+        - A hidden column that a role can read through a group always fails with ``access_open``. Add the group to the entry and grant it the whole
+          table, or delete the entry.
+        - An ``exclusive`` entry that names an object fails with ``access_open`` if another role's pattern matches it. List the object under that
+          pattern's ``except``, or add the role to the exclusive entry.
+      - |
+        **Connections and scripts**
+
+        - Until the cluster has a state store, the search for one fails at a connection limit. Allow the admin login three connections or, behind
+          a pooler, one for each database.
+        - A script or suggested SQL from a task that connected to a loopback address refuses its server after a restart, because a tunnel can lead to a
+          copy. Add ``-v elsewhere=1`` to ``psql``.
+        - On Azure, a password is not sent while ``pg_qs.query_capture_mode`` is ``all`` and ``pg_qs.track_utility`` is on. Change either one, or set
+          ``allow_verifier_logging``.
+      - |
+        **Manifests**
+
+        - A manifest is limited to 1,000,000 values, 250,000 entries, and 750,000 combinations of roles, objects and columns, counting each schema that a
+          pattern matches, and a file to 32 MiB. Use ``name: "*"`` or groups instead of long lists, or split the manifest by database.
+        - The drift check fails for an empty manifest. Declare something, or remove the check.
+      - |
+        **Playbooks and AWX**
+
+        - The role ``awx_job_template`` requires ``awx_job_template_name``. If you relied on the default, set it to ``PostgreSQL access``.
+        - ``ldap_sync`` reads ``passwords``, ``fingerprint_key``, ``update_password``, ``allow_cleartext`` and ``allow_verifier_logging``. If its job
+          lacks the secrets, add ``-e '{"passwords": "{{ omit }}", "fingerprint_key": "{{ omit }}"}'``.
+        - An imported playbook fails instead of ignoring its variables in a vaulted ``group_vars`` or ``host_vars`` file next to the importing playbook.
+          Move the file next to the inventory.
+      security_fixes:
+      - A column that is hidden from one role on a parent table no longer silences the check for another role.
+      - An entry for SELECT on a view no longer accepts INSERT, UPDATE or DELETE through it, and one with ``until`` no longer accepts a lasting grant.
+      - >-
+        An export no longer switches off the check for ways around row security and hidden columns. It sets ``allow_bypass`` only for those that exist, and
+        warns about them. To tell whether such a view takes writes, it waits for a migration's lock on that view.
+      minor_changes:
+      - |
+        **Jobs**
+
+        - An apply or a drift check without the directory leaves the memberships from ``ldap_sync`` alone.
+        - An expiry of a kind that only a later release knows is kept, and fails the job once it is due.
+        - A redundant grant of CONNECT or TEMPORARY that only a superuser could make is skipped with the reason ``public_has_it``.
+      - |
+        **Performance**
+
+        - A database that hangs no longer delays the expiries in the others, except behind a pooler.
+        - A task works on up to 24 databases at a time, with at most a quarter of the free connections, or on four behind a pooler.
+        - Plans are faster for many patterns, entries with ``if_exists``, and groups with temporary access.
+      - |
+        **Warnings and guards**
+
+        - ``truncate_unrestricted`` reports a grant of TRUNCATE to a role that row security restricts.
+        - ``restriction_ineffective`` reports an ``except`` for a table's owner, a schema pattern with ``state: absent`` that leaves the privilege in an
+          unlisted schema, and overlapping patterns in ``ignore_schemas`` and ``schemas``.
+        - An apply without ``passwords`` warns about the logins with ``managed_password`` that it has skipped.
+        - A plan stops at a guard if the new owner of a view of a foreign table has no user mapping.
+        - For ``pg_stat_statements.track = all``, the suggested SQL sets the parameter for the admin login instead of granting a privilege on it.
+        - A task that reads another tool's files gets one note about native keys, instead of an addition to each hint.
+      bugfixes:
+      - |
+        **Connections**
+
+        - A list of hosts behind PgBouncer selects the new primary after a switchover.
+        - A task's own connections no longer keep it from finding a state store in another database.
+      - |
+        **Expiring access**
+
+        - An entry for a missing object no longer costs an owner its USAGE on a schema, and INSERT on an unrelated view no longer keeps an expired USAGE on a sequence.
+        - A private view no longer blocks a request for temporary access because another role has ``pg_read_all_data``.
+      - |
+        **Files and hints**
+
+        - On the controller, each undo script is marked as applied right after its commit, so a canceled job shows what it has committed. One file that
+          cannot be written no longer prevents the others.
+        - Reformatting an export does not count as an edit, and the role patterns ``*.*`` and ``ext.*`` do not count as typos.
+        - Hints no longer advise dropping TLS or another team's state store, or adding a role that the entry has already. They offer to omit a blank key, name
+          the source of an invalid variable and, for ``exclusive``, offer a predefined role instead of a direct grant.
+      - |
+        **Row security**
+
+        - An unedited export no longer stops every apply after the next partition of a table with row security.
+        - A new member of a group that already has a view no longer stops the apply, unless the member has restricted access of its own to the table.
+        - These no longer count as ways around it: a group whose logins all bypass it anyway, a policy with only ``WITH CHECK`` for reading, and a
+          ``regclass`` constant in a view.
+    fragments:
+    - 3.0.0.yml
+    release_date: '2027-01-08'

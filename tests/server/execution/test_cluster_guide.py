@@ -91,8 +91,8 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
         fresh = Database(server, db.runner)
         assert [run(fresh, project, "site.yml").changed for _time in range(2)] == [1, 0]
         export(fresh, project, "dest=access", *excluded, "-e", "dest=rebuilt")
-    export(db, project, "dest=access", *excluded)
-    assert read_files(project / "rebuilt") == read_files(project / "access")
+    export(db, project, "dest=access", *excluded, "-e", "dest=original")
+    assert read_files(project / "rebuilt") == read_files(project / "original")
 
 
 def test_pattern_covers_the_tenants(db: Database, project: Path) -> None:

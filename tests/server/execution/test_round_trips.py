@@ -101,6 +101,22 @@ def test_databases_that_wait_for_the_store_share_a_read(db: Database) -> None:
     assert 2 < sum("max_duration" in statement for each in connections for statement in each.statements) <= 4
 
 
+def test_groups_with_temporary_access_share_their_queries(db: Database) -> None:
+    db.sql("CREATE SCHEMA s CREATE TABLE t (id int)")
+
+    def count_trips(count: int) -> int:
+        policy = {"eligible": "pat", "max_duration": "1h"}
+        groups = [{"name": f"g{number}", "temporary_access": policy} for number in range(count)]
+        manifest = {
+            "roles": [{"name": "pat", "login": True}, *groups],
+            "grants": [grant(group["name"], "SELECT", "s", "t") for group in groups],
+            "assertions": [{"role": "pat", "may_not": "write"}],
+        }
+        return count_run(db, manifest, check=True).round_trips
+
+    assert count_trips(1) == count_trips(5)
+
+
 def test_manifest_without_schemas_reads_no_objects(db: Database) -> None:
     manifest = create_tenants(db, "a", 1)
     db.converge(manifest)

@@ -259,6 +259,20 @@ def test_missing_connect_is_reported_by_the_plan_and_the_request(shop: Shop, inh
     db.connect("pat")
 
 
+@pytest.mark.each_version
+def test_missing_connect_names_exactly_the_logins_that_lack_it(shop: Shop) -> None:
+    db = shop.db
+    db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT CONNECT ON DATABASE {db.name} TO reviewer")
+    database = {"type": "database", "name": db.name}
+    manifest = declare(entry("CONNECT", database, "reviewer"), entry("CONNECT", database, "own"))
+    for name, inherit in {"own": True, "sam": True, "nia": False, "noa": False}.items():
+        manifest["roles"].append({"name": name, "login": True, "member_of": "pager", "inherit": inherit})
+    assert [each["roles"] for each in shop.apply(manifest)] == [["fixer", "nia", "noa", "pat", "sam"]]
+
+    manifest["grants"].append(entry("CONNECT", database))
+    assert [each["roles"] for each in shop.apply(manifest)] == ([["fixer", "nia", "noa"]] if db.version < 16 else [])
+
+
 def test_task_for_roles_alone_reports_a_missing_connect(shop: Shop) -> None:
     db = shop.db
     assert shop.apply(declare()) == []

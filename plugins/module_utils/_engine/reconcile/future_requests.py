@@ -17,6 +17,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
+from ..access.authentication import find_authentication_changes, list_hba_groups
+from ..access.effective import EffectiveAccess
 from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
 from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
@@ -26,19 +28,22 @@ from ..common.findings import INSUFFICIENT_PRIVILEGE, WARNING, Finding, join_nam
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
+from ..common.services import MARKER_GROUPS
 from ..db.database import Database
-from ..model.changes import AddMember, Change
+from ..model.changes import Change
 from ..model.memberships import DATABASE_OWNER, Memberships, omit_creator_rows
 from ..model.not_read import require
+from ..model.object_links import ObjectLinks
+from ..model.objects import DatabaseRow
 from ..model.policy import TemporaryAccessPolicy
 from ..model.prediction.predict import predict
+from ..model.server import HbaRule
 from ..model.snapshot import Snapshot
 from ..model.temporary_access import HeldPrivilege
 from ..planner.checks.access_requests import check_group
 from ..planner.checks.permissions.authority import Authority
 from ..planner.checks.permissions.hints import list_problems
 from ..planner.checks.permissions.memberships import authorize_members
-from ..planner.diff.roles.memberships import is_eligible
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.group_holdings import predict_holdings
 from .inspect.objects import read_row_sources
@@ -52,7 +57,7 @@ from .temporary_access import (
     read_privileges_in,
     warn_about_closed_databases,
 )
-from .validate.assessment import compare_authentication
+from .validate.assessment import read_authentication_rules
 
 
 def warn_about_future_requests(
@@ -144,6 +149,11 @@ class _FutureRequests:
         privileges += elsewhere
         owned = {key: count for key, count in self._holdings.owned.items() if self._is_checked_here(key[1])}
         self._own_holdings = replace(self._holdings, owned=owned, privileges=privileges)
+        self._used = {
+            group: set(filter(self._is_checked_here, find_used_databases(self._state, oids, self._holdings, covered)))
+            for group, oids in granted.items()
+        }
+        self._roles = {role.name: role for role in self._state.roles.values()}
 
     def _is_checked_here(self, database: str | None) -> bool:
         """Return whether this part checks a database. An empty name is the connected one, and None the cluster."""
@@ -160,20 +170,68 @@ class _FutureRequests:
         yield from check_group(group, state, granted, self._own_holdings)
         yield from self._check_other_databases(group)
 
-        used = set(filter(self._is_checked_here, find_used_databases(state, granted, self._holdings, self._covered)))
+        used = self._used[group]
         if not (used or self._part.has_roles or any(state.roles[oid].bypassrls for oid in granted)):
             return
-        logins = [role for role in state.roles.values() if role.login]
-        members = sorted(role.name for role in logins if is_eligible(self._memberships, state, role.oid, policy))
-        additions = plan_memberships(group, members, state)
-        joined = predict(state, additions)
-        yield from warn_about_connect(group, members, joined, find_databases(self._db, state, used))
-        yield from self._check_assertions(additions)
-        yield from self._check_view_rows(additions, granted)
+        members = self._list_eligible(policy)
+        for database in self._databases:
+            if database.name in used:
+                yield from self._check_connect(group, members, database)
+        yield from self._check_assertions(group, members)
+        yield from self._check_view_rows(group, members)
         if self._part.has_roles:
-            yield from self._check_admin_login(additions)
-            for lockout in find_authentication_guards(compare_authentication(self._db.connection, state, joined)):
-                yield replace(lockout, hint=LOCKOUT_HINT)
+            yield from self._check_admin_login(group, members)
+            yield from self._check_authentication(group, members)
+
+    def _list_eligible(self, policy: TemporaryAccessPolicy) -> list[str]:
+        """Return the sorted names of the logins that a policy makes eligible."""
+        return sorted({login for role in policy.eligible for login in self._logins_by_role.get(role, ())})
+
+    @cached_property
+    def _logins_by_role(self) -> Mapping[str, Sequence[str]]:
+        """The logins that are each role, or a direct or indirect member of it."""
+        logins = defaultdict(list)
+        for role in self._state.roles.values():
+            for oid in self._memberships.find_groups(role.oid) if role.login else ():
+                logins[self._state.ref(oid).name].append(role.name)
+        return logins
+
+    @cached_property
+    def _databases(self) -> list[DatabaseRow]:
+        """The databases that the checks of any group need, ordered by name."""
+        names = {each.name for each in self._others if each.accepts_connections}
+        return find_databases(self._db, self._state, names.union(*self._used.values()))
+
+    def _check_connect(self, group: str, members: Sequence[str], database: DatabaseRow) -> list[Finding]:
+        """Return a warning if members of a group could not connect to a database."""
+        state = self._state
+        unable = select_unable_to_connect(members, state, database)
+        if not unable:
+            return []
+        # What joining gives a login depends only on INHERIT and on its rows in the group, so one stands for its like.
+        oid = state.role_oid(group)
+        existing = {row.member for row in state.memberships if row.group == oid}
+        roles = (self._roles[name] for name in unable)
+        alike = group_by(roles, lambda role: (role.inherit, role.oid if role.oid in existing else None))
+        samples = {first.name: [first, *others] for first, *others in alike.values()}
+        joined = predict(state, plan_memberships(group, samples, state))
+        names = [role.name for name in select_unable_to_connect(samples, joined, database) for role in samples[name]]
+        return warn_about_connect(group, names, state, [database])
+
+    def _check_authentication(self, group: str, members: Sequence[str]) -> list[Finding]:
+        """Return a problem if joining a group would change how a member authenticates."""
+        state = self._state
+        rules, databases = self._authentication_rules
+        deciding = list_hba_groups(rules, databases) | MARKER_GROUPS
+        if deciding.isdisjoint(state.roles[oid].name for oid in self._granted[group]):
+            return []
+        joined = predict(state, plan_memberships(group, members, state))
+        changes = find_authentication_changes(rules, databases, state, joined)
+        return [replace(lockout, hint=LOCKOUT_HINT) for lockout in find_authentication_guards(changes)]
+
+    @cached_property
+    def _authentication_rules(self) -> tuple[list[HbaRule], list[str]]:
+        return read_authentication_rules(self._db.connection, self._state)
 
     def _check_other_databases(self, group: str) -> Iterator[Finding]:
         """Yield a finding for the databases outside the task that a request or this run cannot read."""
@@ -183,7 +241,8 @@ class _FutureRequests:
             group, sorted({each.name for each in databases if not each.accepts_connections})
         )
         admin = state.ref(state.server.session_user).name
-        for database in find_databases(self._db, state, {each.name for each in databases if each.accepts_connections}):
+        accepting = {each.name for each in databases if each.accepts_connections}
+        for database in (each for each in self._databases if each.name in accepting):
             name = database.name
             failure = self._failures.get(name)
             if state.can_manage_roles and select_unable_to_connect([admin], state, database):
@@ -198,30 +257,41 @@ class _FutureRequests:
                 advice = failure.hint or "Allow this login to connect to that database."
                 yield Finding.warning("privileges_unchecked", message, roles=[group], objects=[name], hint=advice)
 
-    def _check_assertions(self, additions: Sequence[AddMember]) -> Iterator[Finding]:
+    def _check_assertions(self, group: str, members: Sequence[str]) -> Iterator[Finding]:
         desired = self._proposal.decision.desired
-        if self._access is None or not (desired.assertions and additions):
+        if self._access is None or not desired.assertions:
+            return
+        additions = plan_memberships(group, members, self._state)
+        if not additions:
             return
         from ..analysis.assertions.evaluate import NAMES_PER_MESSAGE, find_violations
 
-        access = PlannedAccess(self._access.after.state, additions)
+        before = self._access.after
+        joined = EffectiveAccess(predict(before.state, additions), before.roles.names)
         hint = "Remove that access from the group, or allow it in the assertion."
-        for violation in find_violations(desired, access.after, read_object_links(self._db.connection), access.before):
+        for violation in find_violations(desired, joined, self._object_links, before):
             if violation.new:
                 first, *_others = violation.split(NAMES_PER_MESSAGE)
                 message = f"{first.message} ({violation.assertion.source})"
                 yield Finding(message=message, hint=hint, roles=violation.roles, objects=violation.objects)
 
-    def _check_view_rows(self, additions: Sequence[AddMember], granted: Collection[int]) -> list[Finding]:
+    @cached_property
+    def _object_links(self) -> ObjectLinks:
+        return read_object_links(self._db.connection)
+
+    def _check_view_rows(self, group: str, members: Sequence[str]) -> list[Finding]:
         """Return the guard for the views of eligible logins. All objects are read only if such a view exists."""
-        members = [change.member.oid for change in additions if change.member.oid > 0]
-        if not (members and self._part.has_local_objects):
+        existing = [oid for name in members if (oid := self._roles[name].oid) > 0]
+        if not (existing and self._part.has_local_objects):
             return []
-        sources = [source for member in members for source in self._secured_sources.get(member, ())]
         # The owner of a database is also a member of pg_database_owner.
-        gained = {*granted, self._state.role_oid(DATABASE_OWNER)}
+        gained = {*self._granted[group], self._state.role_oid(DATABASE_OWNER)}
+        sources = [source for member in existing for source in self._secured_sources.get(member, ())]
         sources = [source for source in sources if not gained.isdisjoint(self._deciding_roles[source[1]])]
-        return check_member_views(PlannedAccess(self._all_objects, additions), sources) if sources else []
+        if not sources:
+            return []
+        additions = plan_memberships(group, members, self._state)
+        return check_member_views(PlannedAccess(self._all_objects, additions), sources)
 
     @cached_property
     def _secured_sources(self) -> Mapping[int, Sequence[tuple[int, int]]]:
@@ -250,17 +320,22 @@ class _FutureRequests:
         snapshot = add_unmanaged_objects(self._db.connection, inspection.snapshot, inspection.scope, ())
         return predict(snapshot, inspection.assumed)
 
-    def _check_admin_login(self, additions: Sequence[AddMember]) -> list[Finding]:
+    def _check_admin_login(self, group: str, members: Sequence[str]) -> list[Finding]:
         """Return the privileges that the admin login lacks. A read-only login without ``plan_for`` is not the one."""
         state = self._state
         if not state.can_manage_roles:
             return []
         problems = list(check_admin_login(state))
-        problems += list_problems(authorize_members(additions[:1], state, Authority(state)).denied)
+        first = next((additions for name in members if (additions := plan_memberships(group, [name], state))), [])
+        problems += list_problems(authorize_members(first, state, self._authority).denied)
         store_problem = self._proposal.inspection.records.status.write_problem
         if store_problem is not None and store_problem not in self._proposal.decision.problems:
             problems.append(store_problem)
         return problems
+
+    @cached_property
+    def _authority(self) -> Authority:
+        return Authority(self._state)
 
 
 def _locate(held: HeldPrivilege) -> str | None:

@@ -183,7 +183,10 @@ def declare_memberships(
 def plan_memberships(group: str, members: Iterable[str], state: Snapshot) -> list[AddMember]:
     """Return the changes with which requests would add these logins to a group."""
     desired = DesiredState(memberships=declare_memberships(group, members, state))
-    return select(compare_memberships(desired, state), AddMember)
+    # The rows of other groups would only yield removals.
+    oid = state.role_oid(group)
+    own_rows = tuple(row for row in state.memberships if row.group == oid)
+    return select(compare_memberships(desired, replace(state, memberships=own_rows)), AddMember)
 
 
 def find_databases(db: Database, state: Snapshot, names: Collection[str]) -> list[DatabaseRow]:

@@ -176,7 +176,11 @@ def test_apply_replaces_connections_that_were_closed_during_planning(tenants: Te
     assert tenants.select(CAN_READ) == tenants.names
 
 
-@pytest.mark.parametrize("options", [{}, {"databases": {"t_*": {}}}], ids=["recorded", "with databases"])
+@pytest.mark.parametrize(
+    "options",
+    [{"login_db": "postgres"}, {"login_db": "t_a"}, {"login_db": "postgres", "databases": {"t_*": {}}}],
+    ids=["recorded", "login_db hangs", "with databases"],
+)
 def test_database_that_hangs_delays_no_other_revoke(db: Database, admin_login: AdminLogin, options: Any) -> None:
     tenants = Tenants(db, admin_login("pg_signal_backend", "pg_read_all_stats"))
     for name in "defgh":
@@ -186,9 +190,7 @@ def test_database_that_hangs_delays_no_other_revoke(db: Database, admin_login: A
     pass_expiries(db)
     with db.connect(dbname="t_a", autocommit=False) as session:
         session.execute("LOCK pg_default_acl")
-        run = db.start_reconcile(
-            None, **EXPIRED_ONLY, login_db="postgres", lock_timeout=600, **tenants.admin, **options
-        )
+        run = db.start_reconcile(None, **EXPIRED_ONLY, lock_timeout=600, **tenants.admin, **options)
         wait_until(lambda: tenants.select(CAN_READ) == ["t_a"])
     result = run.result()
     assert (result.failed, tenants.select(CAN_READ)) == (False, []), result

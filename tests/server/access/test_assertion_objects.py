@@ -15,7 +15,7 @@ import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
 from tests.support.harness import UNCONNECTED, Database, Result
-from tests.support.playbooks import play
+from tests.support.playbooks import Played, play
 from tests.support.state_store import AdminLogin, create_shop
 
 KEYS = SECTIONS["assertions"]["options"]
@@ -203,3 +203,29 @@ def test_create_on_the_database_needs_connect(db: Database) -> None:
     db.sql(f"GRANT CREATE ON DATABASE {db.name} TO ann, ben; GRANT CONNECT ON DATABASE {db.name} TO ben")
     result = db.changes_nothing("assertions: [{only: [], may: write}]")
     assert [each["roles"] for each in result.find_findings("assertion_failed")] == [["ben"]]
+
+
+@pytest.mark.parametrize(
+    ("target", "message"),
+    [
+        ({"schema": "s", "name": "dropped"}, 'object "s.dropped" does not exist'),
+        ({"type": "database", "name": "postgres"}, 'database "postgres" is not the one that this manifest describes'),
+    ],
+    ids=["missing table", "other database"],
+)
+def test_drift_check_does_not_call_a_missing_object_open(
+    db: Database, admin_login: AdminLogin, tmp_path: Path, target: dict[str, str], message: str
+) -> None:
+    login = create_shop(db, admin_login).get("login_user", "postgres")
+
+    def check_drift(**keys: bool) -> Played:
+        manifest = {"assertions": [{"role": "ann", "may_not": "own", "object": target, **keys}]}
+        (tmp_path / "access.yml").write_text(yaml.safe_dump(manifest), encoding="utf-8")
+        variables = f"manifest=access.yml login_db={db.name} login_user={login}"
+        return play(db, tmp_path, "pg_access.reconcile.check_drift", "-e", variables)
+
+    played = check_drift()
+    output = " ".join(played.output.split())
+    assert played.status == 2 and message in output and "could not evaluate access.yml: assertions[0]" in output, output
+    assert "is open" not in output and "if_exists: true" in output
+    assert check_drift(if_exists=True).status == 0

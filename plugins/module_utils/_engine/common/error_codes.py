@@ -86,9 +86,9 @@ ERROR_CODES: Mapping[str, ErrorCode] = {
     ),
     "access_open": ErrorCode(
         Trait.REFUSAL,
-        "The plan would open access that an entry [closes](closed-access.md). Or the access is open already, which"
-        " fails an apply after it has committed the rest.",
-        "Make one of the edits in the hint, which close the access or accept it.",
+        "The plan would open access that an entry [closes](closed-access.md). If it is open already, or an"
+        " assertion's object is missing, an apply fails after committing the rest.",
+        "Make one of the edits in the hint.",
     ),
     "self_protection": ErrorCode(
         Trait.REFUSAL | Trait.COMPLETE,

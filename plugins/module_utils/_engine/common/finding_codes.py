@@ -55,7 +55,7 @@ _WARNINGS: Mapping[str, Consequence] = {
         "Remove the access that violates the assertion, or exempt it with allow or object.except.",
     ),
     "access_open": _fails_both(
-        "access is open although an entry closes it", "Close the access or accept it, as each warning's hint says."
+        "a restriction in the manifest is not in effect", "Make one of the edits in the hint of each warning about it."
     ),
     "manifest_empty": _fails_drift("the manifest is empty", "Check for an empty variable or a missing file."),
     "restriction_bypassed": _fails_drift(

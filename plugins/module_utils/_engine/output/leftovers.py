@@ -16,7 +16,7 @@ from ..analysis.impact.wording import join_schemas
 from ..analysis.undeclared import IGNORE_HINT
 from ..common.display_names import format_count, pluralize, quote_name, quote_role
 from ..common.findings import INSUFFICIENT_PRIVILEGE, MAX_LISTED_NAMES, Finding, join_names
-from ..common.grouping import select
+from ..common.grouping import group_by, select
 from ..common.privileges import KINDS, sort_privileges
 from ..common.remedies import Remedy, Step
 from ..model.change_kinds.privileges import name_grantee
@@ -85,16 +85,18 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
     return [*lines, _make_line(admin, Tenses(FAILS_AFTER_COMMIT, "could not remove leftovers, so the task fails"), ())]
 
 
-def list_open_access_lines(open_access: Sequence[Finding]) -> list[EventLine]:
-    """Return the line that says that access contradicts the manifest's closing entries, if any does."""
-    if not open_access:
-        return []
-    entries = join_names(sorted({str(each.path) for each in open_access}), most=_MAX_IN_ERROR)
-    text = Tenses(
-        f"{entries}, so an apply commits the rest and then fails. See the warnings", f"{entries}, so the task fails"
-    )
-    roles = tuple(sorted({role for each in open_access for role in each.roles}))
-    return [_make_line("access is open despite", text, roles)]
+def list_open_access_lines(open_access: Sequence[Finding], policy: Policy) -> list[EventLine]:
+    """Return a line for the closing entries that access contradicts, and one for the assertions that lack an object."""
+    assertions = {assertion.source for assertion in policy.assertions}
+    lines = []
+    for is_assertion, findings in group_by(open_access, lambda each: each.path in assertions).items():
+        entries = join_names(sorted({str(each.path) for each in findings}), most=_MAX_IN_ERROR)
+        text = Tenses(
+            f"{entries}, so an apply commits the rest and then fails. See the warnings", f"{entries}, so the task fails"
+        )
+        roles = tuple(sorted({role for each in findings for role in each.roles}))
+        lines.append(_make_line("could not evaluate" if is_assertion else "access is open despite", text, roles))
+    return lines
 
 
 def _list_unlisted_schemas(plan: Plan) -> list[str]:

@@ -34,7 +34,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ())
         lines += outcome.verdict.lines
     # The main plan can find the same leftovers as the revocation of expired access.
     lines += dict.fromkeys(line for each in outcomes for line in list_leftover_lines(each.plan, each.snapshot))
-    lines += list_open_access_lines(outcomes[-1].open_access)
+    lines += list_open_access_lines(outcomes[-1].open_access, outcomes[-1].desired)
     for note in outcomes[-1].plan.findings:
         if note.code == "database_owner_differs":
             text = Tenses(note.message, note.message)

@@ -125,6 +125,8 @@ def _describe_mismatch(verb: str, selector: ObjectSelector, access: EffectiveAcc
     name = f"{selector.schema}.{selector.name}" if selector.schema else selector.name
     if _covers_any_object(selector, KINDS, access):
         return f'"{name}" matches no object that {verb} applies to'
+    if selector.type == "database":
+        return f'database "{name}" is not the one that this manifest describes'
     return f'{selector.type or "object"} "{name}" does not exist'
 
 

@@ -27,7 +27,7 @@ _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
 _ABSENT_ADVICE = "To close them, add an entry with state: absent and if_exists: true"
 _EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, which then needs the key future"
 _VIEW_ADVICE = "Alternatively, set security_invoker on each view that should apply its reader's policies"
-_PARTITION_ADVICE = "Alternatively, enable row security on each partition or child"
+_PARTITION_ADVICE = "Alternatively, enable row security on each partition or child, with its parent's policies"
 _PATTERN_ADVICE = "To accept future ones too, set allow_bypass: true on the entry with the pattern"
 
 

@@ -200,13 +200,16 @@ class AclProjector:
         """
         owner = objects.group.owner
         by_column: ObjectEntries = {column: dict(current.entries) for column, current in objects.acls.items()}
+        # Most ACLs have no grant option, and searching them for each grantee would take quadratic time.
+        has_options = any(any(entries.values()) for entries in by_column.values())
         for change in changes:
             if isinstance(change, (AlterSchemaOwner, AlterOwner)):
                 for column, entries in by_column.items():
                     by_column[column] = acl.change_owner(entries, owner, change.owner.oid)
                 owner = change.owner.oid
             elif isinstance(change, Grant):
-                self._grant(by_column, owner, change)
+                has_options |= change.with_grant_option
+                self._grant(by_column, owner, change, has_options)
             else:
                 self._revoke(by_column, owner, change)
 
@@ -217,13 +220,13 @@ class AclProjector:
             projected[column] = acl.drop_roles(reassigned, self._retiring.roles)
         return new_owner, projected
 
-    def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
+    def _grant(self, by_column: ObjectEntries, owner: int, change: Grant, has_options: bool) -> None:
         role = self._current_user if change.run_as is None else change.run_as.oid
         # A superuser's GRANT is recorded as the owner's.
         candidates = (owner,) if role in self._superusers else self._memberships.list_grantor_candidates(role)
         for column in change.target.columns or (None,):
             entries = by_column.setdefault(column, {})
-            options = acl.find_grant_options(by_column[None]) | acl.find_grant_options(entries)
+            options = acl.find_grant_options(by_column[None]) | acl.find_grant_options(entries) if has_options else ()
             grantor = acl.select_best_grantor(role, candidates, change.privileges, options, owner)
             for entry in list_entries(change, grantor):
                 acl.grant(entries, entry, change.with_grant_option)

@@ -17,6 +17,7 @@ from typing import Any
 import yaml
 
 from ...module_utils._engine.common.expansion import SPLIT_HINT
+from ...module_utils._engine.common.read_file import MAX_FILE_SIZE
 from ...module_utils._engine.common.text_checks import TEMPLATE
 from ...module_utils._engine.manifest.limits import MAX_DEPTH, MAX_VALUES
 from ...module_utils._engine.validation.report import Report
@@ -56,8 +57,12 @@ def check_size(report: Report, texts: Mapping[str, str]) -> bool:
 
     This keeps nothing in memory, and must precede parsing: deep nesting overflows the stack of the C parser.
     """
-    values = 0
+    values = size = 0
     for prefix, text in texts.items():
+        size += len(text)
+        if size > MAX_FILE_SIZE:
+            report.add(prefix, f"takes the manifest beyond the limit of {MAX_FILE_SIZE >> 20} MiB", SPLIT_HINT)
+            return False
         depth = 0
         for event in _iter_events(text):
             if isinstance(event, yaml.CollectionEndEvent):

@@ -124,6 +124,12 @@ def test_oversized_manifest_is_refused(tmp_path, case):
     assert "the limit of" in refuse(tmp_path, OVERSIZED[case]())
 
 
+def test_size_limit_covers_all_files_of_a_manifest(tmp_path):
+    padding = b"\n" * (17 << 20)
+    assert list(read(tmp_path, ROLE + padding, "a.yml").roles) == ["bi"]
+    assert "beyond the limit of 32 MiB" in refuse(tmp_path, b"roles: []" + padding, "b.yml")
+
+
 @pytest.mark.parametrize(
     "entry",
     [

@@ -101,6 +101,11 @@ def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
     assert loaded & {"planner", *optional} == {"planner"}
 
 
+def test_the_controller_imports_optional_features_on_demand() -> None:
+    loaded = list_loaded_modules("plugin_utils._controller.reconcile")
+    assert [name for name in loaded if name.endswith(("_rendering.reports", ".pgroles", ".operator"))] == []
+
+
 def test_the_controller_does_not_import_psycopg() -> None:
     controllers = ("access_info", "export", "reconcile", "temporary_access")
     loaded = list_loaded_modules("filter.filters", *(f"plugin_utils._controller.{name}" for name in controllers))

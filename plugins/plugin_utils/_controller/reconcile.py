@@ -25,7 +25,6 @@ from ...module_utils._engine.tasks.protocol import Output, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
-from .._rendering.reports import write_reports
 from .plans import DIGEST, number_name
 from .task import ControllerTask, Executor, Invocation
 from .undo_handshake import apply_with_undo_scripts
@@ -95,6 +94,8 @@ class ReconcileController(ControllerTask):
 
     def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> list[Failure]:
         """Write every file that can be written, and return the failures of the others."""
+        from .._rendering.reports import write_reports
+
         failures: list[Failure] = []
         scripts = () if self._reports_only else output.scripts
         # The name of an undo script is unique already, because it includes the plan digest.

@@ -28,8 +28,6 @@ from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from .document import Document
 from .file_reader import ManifestFile
 from .foreign.formats import is_resource
-from .foreign.pgroles import add_pgroles_manifest
-from .foreign.resources import add_resources
 from .foreign.targets import check_targets
 from .yaml_documents import read_documents
 from .yaml_parser import check_size
@@ -99,8 +97,12 @@ def add_files(
 
     for prefix, documents in documents_by_prefix.items():
         if is_resource(documents[0].content):
+            from .foreign.resources import add_resources
+
             declared.pending.append(partial(add_resources, declared, secrets, prefix, documents))
         elif file_format == "pgroles":
+            from .foreign.pgroles import add_pgroles_manifest
+
             add_pgroles_manifest(declared, secrets, documents[0])
         else:
             _add_native_manifest(declared, secrets, documents[0])

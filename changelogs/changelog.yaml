@@ -473,7 +473,7 @@ releases:
         **Manifests**
 
         - A manifest is limited to 1,000,000 values, 250,000 entries, and 750,000 combinations of roles, objects and columns, counting each schema that a
-          pattern matches, and a file to 32 MiB. Use ``name: "*"`` or groups instead of long lists, or split the manifest by database.
+          pattern matches, and its files together to 32 MiB. Use ``name: "*"`` or groups instead of long lists, or split the manifest by database.
         - The drift check fails for an empty manifest. Declare something, or remove the check.
       - |
         **Playbooks and AWX**
@@ -526,6 +526,7 @@ releases:
       - |
         **Files and hints**
 
+        - The plan and the drift check no longer say that access is open if an assertion only names a missing object, or that another database does not exist.
         - On the controller, each undo script is marked as applied right after its commit, so a canceled job shows what it has committed. One file that
           cannot be written no longer prevents the others.
         - Reformatting an export does not count as an edit, and the role patterns ``*.*`` and ``ext.*`` do not count as typos.

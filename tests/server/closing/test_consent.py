@@ -86,6 +86,16 @@ def test_key_of_a_member_does_not_cover_the_others(db: Database, admin: dict[str
     assert [guard["roles"] for guard in result.find_findings("unsafe_plan")] == [["ben", "editors"]]
 
 
+def test_hint_for_a_view_offers_to_hide_its_column(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, VIEW)
+    grants = [select_entry("ann", "t"), HIDE, select_entry("ann", "v")]
+    (guard,) = db.reconcile({"grants": grants}, **admin).find_findings("unsafe_plan")
+    assert "hide only the revealing columns of each view" in guard["hint"]
+    grants.append(select_entry("ann", "v", columns="note", state="absent"))
+    assert list_guarded(db, {"grants": grants}, admin) == []
+    assert (can(db, "ann", "SELECT id FROM s.v"), can(db, "ann", "SELECT note FROM s.v")) == (True, False)
+
+
 def test_key_for_the_hidden_column_of_a_view_is_enough(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, VIEW)
     assert list_guarded(db, {"grants": [EVERYTHING, HIDE, accept("v", columns="note")]}, admin) == []

@@ -27,8 +27,9 @@ _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
 _ABSENT_ADVICE = "To close them, add an entry with state: absent and if_exists: true"
 _EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, which then needs the key future"
 _VIEW_ADVICE = "Alternatively, set security_invoker on each view that should apply its reader's policies"
+_COLUMN_ADVICE = "Alternatively, hide only the revealing columns of each view, with columns and state: absent"
 _PARTITION_ADVICE = "Alternatively, enable row security on each partition or child, with its parent's policies"
-_PATTERN_ADVICE = "To accept future ones too, set allow_bypass: true on the entry with the pattern"
+_PATTERN_ADVICE = "To accept a whole pattern for good, set allow_bypass: true on the entry with the pattern"
 
 
 class _Subject(NamedTuple):
@@ -174,6 +175,8 @@ def _advise(
     sentences = [_EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
     if subject.limit is Limit.ROW_SECURITY and any(each.is_view for each in targets):
         sentences.append(_VIEW_ADVICE)
+    if subject.limit is Limit.HIDDEN_COLUMN and any(each.is_view for each in targets):
+        sentences.append(_COLUMN_ADVICE)
     if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
         sentences.append(_PARTITION_ADVICE)
     entry = format_entry(coverage, holders, names, allow_bypass=True)

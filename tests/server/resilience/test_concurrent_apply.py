@@ -197,6 +197,16 @@ def test_database_that_hangs_delays_no_other_revoke(db: Database, admin_login: A
     assert not db.reconcile(None, **EXPIRED_ONLY, **tenants.admin).changed
 
 
+def test_expiry_job_needs_only_one_connection_to_login_db(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
+    pass_expiries(db)
+    db.sql("ALTER DATABASE t_a CONNECTION LIMIT 1")
+    result = db.reconcile(None, **EXPIRED_ONLY, login_db="t_a", **tenants.admin)
+    assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
+
+
 @pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (12, 4)])
 def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, limit: int, expected: int) -> None:
     for name in "defg":

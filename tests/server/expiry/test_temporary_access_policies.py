@@ -273,6 +273,17 @@ def test_missing_connect_names_exactly_the_logins_that_lack_it(shop: Shop) -> No
     assert [each["roles"] for each in shop.apply(manifest)] == ([["fixer", "nia", "noa"]] if db.version < 16 else [])
 
 
+@pytest.mark.versions(min=16)
+def test_login_can_get_connect_through_another_eligible_login(shop: Shop) -> None:
+    db = shop.db
+    db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC; GRANT CONNECT ON DATABASE {db.name} TO reviewer")
+    memberships = [{"role": "fixer", "members": {"name": "zoe", "inherit": False}}]
+    manifest = declare(entry("CONNECT", {"type": "database", "name": db.name}, ["reviewer", "fixer"]))
+    manifest["roles"].append({"name": "sam", "login": True, "member_of": "pager"})
+    manifest["roles"].append({"name": "zoe", "login": True})
+    assert shop.apply({**manifest, "memberships": [*memberships, {"role": "sam", "members": "zoe"}]}) == []
+
+
 def test_task_for_roles_alone_reports_a_missing_connect(shop: Shop) -> None:
     db = shop.db
     assert shop.apply(declare()) == []

@@ -208,11 +208,11 @@ class _FutureRequests:
         unable = select_unable_to_connect(members, state, database)
         if not unable:
             return []
-        # What joining gives a login depends only on INHERIT and on its rows in the group, so one stands for its like.
+        # One login stands for all with the same INHERIT, except those that are in the group or have members.
         oid = state.role_oid(group)
-        existing = {row.member for row in state.memberships if row.group == oid}
+        special = {row.member if row.group == oid else row.group for row in state.memberships if not row.automatic}
         roles = (self._roles[name] for name in unable)
-        alike = group_by(roles, lambda role: (role.inherit, role.oid if role.oid in existing else None))
+        alike = group_by(roles, lambda role: (role.inherit, role.oid if role.oid in special else None))
         samples = {first.name: [first, *others] for first, *others in alike.values()}
         joined = predict(state, plan_memberships(group, samples, state))
         names = [role.name for name in select_unable_to_connect(samples, joined, database) for role in samples[name]]

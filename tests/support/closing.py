@@ -88,8 +88,8 @@ def find_open(db: Database, manifest: Any, admin: dict[str, Any]) -> list[dict[s
     assert applied.error_code == ("partially_applied" if plan.changed else "access_open"), applied
     again: Result = db.reconcile(manifest, check=True, **admin)
     assert not again.changed
-    assert "access is open" in describe_failed_check(again)
-    assert "access is open" in describe_failed_check(again, drift=True)
+    assert "a restriction in the manifest is not in effect" in describe_failed_check(again)
+    assert "a restriction in the manifest is not in effect" in describe_failed_check(again, drift=True)
     return again.find_findings("access_open")
 
 

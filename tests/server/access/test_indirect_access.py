@@ -22,8 +22,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from tests.support.harness import Database
 from tests.support.inspection import inspect_policy
 
-pytestmark = pytest.mark.smoke
-
 #: The login web has no USAGE on the schema private.
 SETUP = """
 CREATE ROLE web LOGIN; CREATE ROLE keeper; CREATE SCHEMA app; CREATE SCHEMA private;

@@ -15,8 +15,6 @@ import yaml
 from tests.support.harness import Database, Result
 from tests.support.playbooks import read_fences
 
-pytestmark = pytest.mark.smoke
-
 #: The roles and default privileges of a Supabase project. `dba` stands for its `postgres`, which is not a superuser.
 PLATFORM = """
 CREATE ROLE supabase_admin LOGIN SUPERUSER; CREATE ROLE supabase_auth_admin LOGIN NOINHERIT CREATEROLE;

@@ -6,11 +6,7 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.support.harness import Database
-
-pytestmark = pytest.mark.smoke
 
 S = "schemas: [{name: s}]\n"
 R = "roles: [{name: r}]\n" + S

@@ -15,8 +15,6 @@ from tests.support.state_store import LATER, PAST, SOON, AdminLogin
 from tests.support.summaries import grant, list_attention
 from tests.support.tenants import Tenants
 
-pytestmark = pytest.mark.smoke
-
 ANN = {"name": "ann", "login": True}
 KEY = {"fingerprint_key": "k" * 32}
 

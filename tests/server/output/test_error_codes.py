@@ -19,8 +19,6 @@ from tests.support.interference import ACQUIRE_RUN_LOCK, holder
 from tests.support.old_server import OldServer
 from tests.support.servers import PASSWORD
 
-pytestmark = pytest.mark.smoke
-
 SECRET = "pa55-w0rd-of-this-test"
 APP = "roles: [{name: app}]"
 #: A role with a password. Every run that creates it must send the password.

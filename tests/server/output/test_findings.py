@@ -14,8 +14,6 @@ from tests.support.harness import Database, paste
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import AdminLogin
 
-pytestmark = pytest.mark.smoke
-
 
 def test_every_module_returns_findings(db: Database) -> None:
     db.sql("CREATE ROLE app LOGIN; CREATE ROLE team")

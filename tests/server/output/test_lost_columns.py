@@ -15,8 +15,6 @@ from tests.support.reviews import plan_with_reviewer
 from tests.support.state_store import AdminLogin
 from tests.support.summaries import grant, list_lines, read_blocks
 
-pytestmark = pytest.mark.smoke
-
 REMARK = "(but not on the other columns)"
 LOST = f"SELECT on columns password_hash, signed_up of app.account {REMARK}"
 

@@ -16,8 +16,6 @@ from tests.support.reviews import plan_with_reviewer
 from tests.support.state_store import AdminLogin
 from tests.support.summaries import list_lines, read_blocks
 
-pytestmark = pytest.mark.smoke
-
 RETIRE: dict[str, Any] = {"retirements": [{"role": "old", "reassign_owned_to": "new_owner"}]}
 OF_OLD = "ALTER DEFAULT PRIVILEGES FOR ROLE old"
 OF_NEW = "ALTER DEFAULT PRIVILEGES FOR ROLE new_owner"

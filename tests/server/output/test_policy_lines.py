@@ -15,8 +15,6 @@ from tests.support.reviews import plan_with_reviewer
 from tests.support.state_store import AdminLogin
 from tests.support.summaries import list_lines, read_blocks
 
-pytestmark = pytest.mark.smoke
-
 BLUE = "row security policy blue_rows on stats.metering"
 RECENT = "restrictive row security policy recent on stats.metering"
 

@@ -17,8 +17,6 @@ from tests.support.state_store import LATER, PAST, SOON, AdminLogin, pass_expiri
 from tests.support.summaries import grant, list_attention, read_blocks
 from tests.support.tenants import Tenants
 
-pytestmark = pytest.mark.smoke
-
 APP = {"name": "app", "login": True}
 READS = grant("app", "SELECT", "s", "t")
 

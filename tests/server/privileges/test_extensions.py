@@ -16,8 +16,6 @@ from tests.support.extension_structures import CHUNKS, POSTGIS, TIMESCALEDB
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 

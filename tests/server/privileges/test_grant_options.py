@@ -13,8 +13,6 @@ import pytest
 from tests.support.harness import Database
 from tests.support.leftovers import fails_for_leftovers
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 SELECT_T = "grants: [{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}]\n"
 

@@ -13,8 +13,6 @@ import pytest
 
 from tests.support.harness import Database, Result
 
-pytestmark = pytest.mark.smoke
-
 #: By case: the privilege, the object, and the migration that creates it.
 OBJECTS: dict[str, tuple[str, dict[str, str], str]] = {
     "table": ("SELECT", {"type": "table", "schema": "s", "name": "new"}, "CREATE TABLE s.new ()"),

@@ -19,7 +19,6 @@ from itertools import product
 from typing import Any, NamedTuple
 
 import psycopg
-import pytest
 from hypothesis import given, note
 from hypothesis import strategies as st
 
@@ -28,8 +27,6 @@ from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
 from tests.support.leftovers import list_leftovers
 from tests.support.summaries import read_blocks
-
-pytestmark = pytest.mark.smoke
 
 LONG = os.environ.get("PROPERTIES") == "long"
 EXAMPLES = int(os.environ.get("SUMMARY_EXAMPLES", "500" if LONG else "15"))

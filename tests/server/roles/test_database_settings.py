@@ -8,13 +8,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.summaries import list_lines
-
-pytestmark = pytest.mark.smoke
 
 
 def read_settings(db: Database, database: str) -> set[str]:

@@ -10,8 +10,6 @@ import pytest
 
 from tests.support.harness import UNCONNECTED, Database
 
-pytestmark = pytest.mark.smoke
-
 
 def test_all_missing_external_roles_are_reported(db: Database) -> None:
     db.sql("CREATE SCHEMA s")

@@ -92,6 +92,7 @@ releases:
 
            - name: Manage access to PostgreSQL
              hosts: clusters
+             gather_facts: false
              vars_files: [secrets.yml]  # if you added it
              vars: {logins: ..., secrets: ...}
              tasks:

@@ -3,6 +3,8 @@
 # file and first line (`*` matches every block in the file). `by` names the test that runs the block, which reads
 # the file. `not run` gives the reason why no test does. `before` is additional setup SQL, and
 # `from` is the first PostgreSQL version that accepts the block.
+CHANGELOG.md:
+  "*": {not run: "excerpts from before and after an upgrade, which are no complete manifests or playbooks"}
 README.md:
   "# legacy.yml": {by: tests/server/manifest/test_guides.py}
 docs/tutorial/get-started.md:

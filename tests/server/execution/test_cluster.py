@@ -477,9 +477,8 @@ def test_lost_connection_does_not_delay_other_expiries(tenants: Tenants) -> None
     db = tenants.db
     tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
     pass_expiries(db)
-    fault = partial(
-        patches.inject_fault_in_part, "backend", "verify", 0, make_conninfo(**db.cluster.address("postgres"))
-    )
+    conninfo = make_conninfo(**db.cluster.address("postgres"))
+    fault = partial(patches.inject_fault_in_part, "backend", "verify", 0, conninfo, "t_a")
     assert db.reconcile(**EXPIRED_ONLY, **tenants.admin, login_db="t_a", patch=fault).failed
     assert tenants.select(CAN_READ) == []
 

@@ -65,7 +65,7 @@ def test_formatted_file_with_comments_is_up_to_date(db: Database, tmp_path: Path
     db.sql("CREATE ROLE bi; CREATE SCHEMA s; ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO bi")
     file = tmp_path / "access.yml"
     db.run_export(dest=str(file))
-    header, _, body = file.read_text().partition("\n")
+    header, body = file.read_text().split("\n", 1)
     assert " # " in body
     file.write_text(f"{header}\n---\n{body.replace('{', '{ ').replace('}', ' }')}\n")
     assert not db.run_export(dest=str(file)).changed

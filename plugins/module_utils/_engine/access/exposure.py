@@ -13,7 +13,7 @@ and privileges. The bodies of functions are not analyzed.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Collection, Iterator, Mapping, Set
 from functools import cached_property
 from typing import NamedTuple
@@ -100,8 +100,11 @@ class Exposures:
         tables = self._find_sharing(restriction)
         shown = defaultdict(frozenset, tables)
         through_links: dict[_Command, RoleSet] = defaultdict(int)
-        pending = list(tables)
-        for used in pending:  # The list is also the queue of the search.
+        pending = deque(tables)
+        reached: dict[_Command, None] = {}
+        while pending:
+            used = pending.popleft()
+            reached[used] = None
             for link in self._links.list_links(*used):
                 if link.relation not in self.relations:
                     continue
@@ -115,7 +118,7 @@ class Exposures:
                     shown[command] |= columns
                     pending.append(command)
 
-        for command in dict.fromkeys(pending):
+        for command in reached:
             oid, privilege = command
             roles = through_links[command] | (self._find_direct(restriction, oid) if command in tables else 0)
             if roles:

@@ -500,7 +500,7 @@ releases:
       - |
         **Performance**
 
-        - A database that hangs no longer delays the expiries in the others, except behind a pooler.
+        - A lock in one database no longer delays ``revoke_expired`` in the others, except behind a pooler.
         - A task works on up to 24 databases at a time, with at most a quarter of the free connections, or on four behind a pooler.
         - Plans are faster for many patterns, entries with ``if_exists``, and groups with temporary access.
       - |

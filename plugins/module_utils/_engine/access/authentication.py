@@ -62,8 +62,8 @@ def find_authentication_changes(
         before: The snapshot before the plan.
         after: The snapshot after the plan.
     """
-    hba_groups = list_hba_groups(rules, databases)
-    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | MARKER_GROUPS):
+    deciding = list_deciding_groups(rules, databases)
+    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in deciding):
         return {}
     memberships_before = Memberships(before)
     memberships_after = Memberships(after)
@@ -79,10 +79,10 @@ def find_authentication_changes(
         moved = old_groups ^ new_groups
         changed = MARKER_GROUPS & moved
         locks_out = bool(changed)
-        if not changed and role.login and hba_groups & moved:
+        if not changed and role.login and deciding & moved:
             targets = [*databases, _REPLICATION] if role.replication or role.superuser else databases
             if replaced := _find_replaced_methods(rules, targets, role.name, old_groups, new_groups):
-                changed = hba_groups & moved
+                changed = deciding & moved
                 locks_out = replaced != {None}
         if changed:
             joined = changed & new_groups
@@ -95,6 +95,11 @@ def find_authentication_changes(
 def has_group_rules(rules: Iterable[HbaRule]) -> bool:
     """Return whether any of these records depends on the groups of a login."""
     return any(rule.databases & _SAME_ROLE or any(name.startswith("+") for name in rule.users) for rule in rules)
+
+
+def list_deciding_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:
+    """Return the names of the roles in which a membership can change how a login authenticates."""
+    return list_hba_groups(rules, databases) | MARKER_GROUPS
 
 
 def list_hba_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:

@@ -17,7 +17,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
-from ..access.authentication import find_authentication_changes, list_hba_groups
+from ..access.authentication import find_authentication_changes, list_deciding_groups
 from ..access.effective import EffectiveAccess
 from ..access.planned import PlannedAccess
 from ..analysis.guards.authentication import find_authentication_guards
@@ -28,7 +28,6 @@ from ..common.findings import INSUFFICIENT_PRIVILEGE, WARNING, Finding, join_nam
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..common.remedies import MissingPrivilege, Remedy
-from ..common.services import MARKER_GROUPS
 from ..db.database import Database
 from ..model.changes import Change
 from ..model.memberships import DATABASE_OWNER, Memberships, omit_creator_rows
@@ -44,6 +43,7 @@ from ..planner.checks.access_requests import check_group
 from ..planner.checks.permissions.authority import Authority
 from ..planner.checks.permissions.hints import list_problems
 from ..planner.checks.permissions.memberships import authorize_members
+from ..planner.diff.roles.memberships import list_qualifying_roles
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.group_holdings import predict_holdings
 from .inspect.objects import read_row_sources
@@ -189,11 +189,11 @@ class _FutureRequests:
 
     @cached_property
     def _logins_by_role(self) -> Mapping[str, Sequence[str]]:
-        """The logins that are each role, or a direct or indirect member of it."""
+        """For each role, the logins that are eligible if a policy names it."""
         logins = defaultdict(list)
         for role in self._state.roles.values():
-            for oid in self._memberships.find_groups(role.oid) if role.login else ():
-                logins[self._state.ref(oid).name].append(role.name)
+            for name in list_qualifying_roles(self._memberships, self._state, role.oid) if role.login else ():
+                logins[name].append(role.name)
         return logins
 
     @cached_property
@@ -222,8 +222,7 @@ class _FutureRequests:
         """Return a problem if joining a group would change how a member authenticates."""
         state = self._state
         rules, databases = self._authentication_rules
-        deciding = list_hba_groups(rules, databases) | MARKER_GROUPS
-        if deciding.isdisjoint(state.roles[oid].name for oid in self._granted[group]):
+        if list_deciding_groups(rules, databases).isdisjoint(state.roles[oid].name for oid in self._granted[group]):
             return []
         joined = predict(state, plan_memberships(group, members, state))
         changes = find_authentication_changes(rules, databases, state, joined)

@@ -89,12 +89,11 @@ def _compare_memberships(
 ) -> Iterator[AccessChange]:
     old_admins = _find_admins(before)
     new_admins = _find_admins(after)
-    bits = {**before.roles.bits, **after.roles.bits}
     roles = {**before.state.roles, **after.state.roles}
     for role in roles.values():
         if role.name == DATABASE_OWNER:
             continue
-        bit = bits[role.oid]
+        bit = after.roles.bits.get(role.oid) or before.roles.bits[role.oid]
         if bit & regrouped:
             members = Transition(before.roles.find_users(bit), after.roles.find_users(bit))
             yield from _list_membership_changes(MEMBER, role, members, ignored | bit)

@@ -15,7 +15,7 @@ role or schema must therefore use OIDs, bit positions or ``to_key`` rather than 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from ..common.privileges import PUBLIC_OID, is_predefined
@@ -106,6 +106,22 @@ def _get_position(role: RoleSet) -> int:
     return role.bit_length() - 1
 
 
+class _Bits(Mapping[int, RoleSet]):
+    """Each role's bit by OID. Stored, the bits would take memory that grows with the square of their number."""
+
+    def __init__(self, positions: Mapping[int, int]) -> None:
+        self._positions = positions
+
+    def __getitem__(self, oid: int) -> RoleSet:
+        return 1 << self._positions[oid]
+
+    def __iter__(self) -> Iterator[int]:
+        return iter(self._positions)
+
+    def __len__(self) -> int:
+        return len(self._positions)
+
+
 class RoleGraph:
     """The transitive closure of a cluster's memberships.
 
@@ -131,14 +147,15 @@ class RoleGraph:
         self._state = state
         self.memberships = Memberships(state)
         self.names: list[str] = [] if names is None else names
-        self.bits = self._assign_bits()
+        self._positions = self._assign_positions()
+        self.bits: Mapping[int, RoleSet] = _Bits(self._positions)
         self.all: RoleSet = PUBLIC_BIT
         self.logins: RoleSet = 0
         self.unreported: RoleSet = 0
         self.superusers: list[RoleSet] = [0] * len(LEVELS)
         self._bypassing = self.collect(role.oid for role in state.roles.values() if role.superuser or role.bypassrls)
 
-        # By level and a role's bit position: the roles that have its privileges, and the roles that can SET ROLE to it.
+        # By level and a group's bit position: the members that have its privileges, and those that can SET ROLE to it.
         self._reaching: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
         self._becoming: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
         for role in state.roles.values():
@@ -148,6 +165,7 @@ class RoleGraph:
         self._reaching[IMMEDIATE][_get_position(PUBLIC_BIT)] = self.all
         self._include_lower_levels()
         self.settable: RoleSet = sum(1 << position for position in self._becoming[AFTER_SET_ROLE])
+        self._groups: RoleSet = sum(1 << position for position in self._reaching[AFTER_SELF_GRANT])
 
         self._reach_cache: dict[tuple[int, bytes], RoleSet] = {}
         self._acting_cache: dict[bytes, RoleSet] = {}
@@ -165,13 +183,14 @@ class RoleGraph:
 
     def reach(self, level: int, holders: RoleSet) -> RoleSet:
         """Return the roles that have the privileges of any of ``holders`` at a level, including superusers."""
-        key = (level, to_key(holders))
+        groups = holders & self._groups
+        key = (level, to_key(groups))
         if key not in self._reach_cache:
             roles = self.superusers[level]
-            for position in list_bits(holders):
-                roles |= self._reaching[level][position]
+            for position in list_bits(groups):
+                roles |= self._reaching[level].get(position, 0)
             self._reach_cache[key] = roles
-        return self._reach_cache[key]
+        return self._reach_cache[key] | (holders & self.all)
 
     def find_users(self, holders: RoleSet) -> Users:
         """Return the roles that have the privileges of any of ``holders``, immediately and after SET ROLE."""
@@ -183,7 +202,7 @@ class RoleGraph:
 
     def find_reaching(self, level: int, role: RoleSet) -> RoleSet:
         """Return a role and the roles that get its privileges through memberships, rather than as superusers."""
-        return self._reaching[level].get(_get_position(role), 0)
+        return (role & self.all) | self._reaching[level].get(_get_position(role), 0)
 
     def find_setting(self, level: int, role: RoleSet) -> RoleSet:
         """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
@@ -217,7 +236,7 @@ class RoleGraph:
 
         Superusers have the privileges of all roles, so the result is EVERY_ROLE if the superusers differ.
         """
-        regrouped: RoleSet = 0
+        regrouped = self.all ^ other.all
         for level in (IMMEDIATE, AFTER_SET_ROLE):
             if self.superusers[level] != other.superusers[level]:
                 return EVERY_ROLE
@@ -228,8 +247,8 @@ class RoleGraph:
                     regrouped |= 1 << position
         return regrouped
 
-    def _assign_bits(self) -> dict[int, RoleSet]:
-        """Append the new roles to ``names``, and return each role's bit by OID."""
+    def _assign_positions(self) -> dict[int, int]:
+        """Append the new roles to ``names``, and return each role's bit position by OID."""
         roles = self._state.roles.values()
         new_names = {role.name for role in roles}.difference(self.names)
         if not self.names:
@@ -237,14 +256,11 @@ class RoleGraph:
         self.names.extend(sorted(new_names))
 
         positions = {name: position for position, name in enumerate(self.names)}
-        bits = {role.oid: 1 << positions[role.name] for role in roles}
-        bits[PUBLIC_OID] = PUBLIC_BIT
-        return bits
+        return {**{role.oid: positions[role.name] for role in roles}, PUBLIC_OID: _get_position(PUBLIC_BIT)}
 
     def _add_role(self, role: Role) -> None:
         bit = self.bits[role.oid]
         self.all |= bit
-        self._reaching[IMMEDIATE][_get_position(bit)] |= bit
         if role.superuser:
             self.superusers[IMMEDIATE] |= bit
         # CONNECTION LIMIT is not enforced for superusers.
@@ -285,12 +301,12 @@ class RoleGraph:
                 self._add_becoming(AFTER_SELF_GRANT, group, members)
 
     def _add_reaching(self, level: int, group: int, members: RoleSet) -> None:
-        self._reaching[level][_get_position(self.bits[group])] |= members
+        self._reaching[level][self._positions[group]] |= members
         if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
             self.superusers[AFTER_SELF_GRANT] |= members
 
     def _add_becoming(self, level: int, group: int, members: RoleSet) -> None:
-        self._becoming[level][_get_position(self.bits[group])] |= members
+        self._becoming[level][self._positions[group]] |= members
         if self._state.roles[group].superuser:
             self.superusers[level] |= members
 

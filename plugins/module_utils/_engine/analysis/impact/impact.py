@@ -151,14 +151,12 @@ def _find_grantees(
     statements: Iterable[Fact], sides: tuple[EffectiveAccess, EffectiveAccess]
 ) -> dict[tuple[str, str], RoleSet]:
     """Return the roles that the statements name, by object kind and schema."""
-    bit_by_name = {}
-    for side in sides:
-        for oid, role in side.state.roles.items():
-            bit_by_name[role.name] = side.roles.bits[oid]
+    by_name = {role.name: (side, oid) for side in sides for oid, role in side.state.roles.items()}
     grantees: dict[tuple[str, str], RoleSet] = defaultdict(int)
     for fact in statements:
         for name in fact.roles:
-            grantees[fact.form.kind, fact.schema] |= bit_by_name.get(name, 0)
+            side, oid = by_name.get(name, (None, 0))
+            grantees[fact.form.kind, fact.schema] |= side.roles.bits[oid] if side else 0
     return grantees
 
 

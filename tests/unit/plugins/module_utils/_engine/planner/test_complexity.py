@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import sys
+import tracemalloc
 from collections.abc import Sequence
 from dataclasses import replace
 from types import SimpleNamespace
@@ -370,6 +371,21 @@ def test_keys_in_the_role_graph_do_not_collide() -> None:
     tables: list[Any] = [*graph._reaching, *graph._becoming, graph._reach_cache, graph._acting_cache]
     for table in tables:
         assert len(set(map(hash, table))) == len(table)
+
+
+def test_memory_of_the_role_graph_follows_the_number_of_logins() -> None:
+    def measure(members: int) -> int:
+        state = build_team(members, 0).state
+        tracemalloc.start()
+        try:
+            graph = RoleGraph(state)
+            for role in graph.bits.values():
+                graph.find_users(role)
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
+
+    assert measure(4000) < 12 * measure(400)
 
 
 def test_equal_entries_share_their_combined_privileges() -> None:

@@ -178,8 +178,13 @@ def test_apply_replaces_connections_that_were_closed_during_planning(tenants: Te
 
 @pytest.mark.parametrize(
     "options",
-    [{"login_db": "postgres"}, {"login_db": "t_a"}, {"login_db": "postgres", "databases": {"t_*": {}}}],
-    ids=["recorded", "login_db hangs", "with databases"],
+    [
+        {"login_db": "postgres"},
+        {"login_db": "t_a"},
+        {"login_db": "postgres", "databases": {"t_*": {}}},
+        {"login_db": "postgres", "databases": {"t_a": {}, "t_b": {}}},
+    ],
+    ids=["recorded", "login_db hangs", "with databases", "with unlisted databases"],
 )
 def test_database_that_hangs_delays_no_other_revoke(db: Database, admin_login: AdminLogin, options: Any) -> None:
     tenants = Tenants(db, admin_login("pg_signal_backend", "pg_read_all_stats"))

@@ -59,7 +59,7 @@ def check_size(report: Report, texts: Mapping[str, str]) -> bool:
     """
     values = size = 0
     for prefix, text in texts.items():
-        size += len(text)
+        size += len(text.encode())
         if size > MAX_FILE_SIZE:
             report.add(prefix, f"takes the manifest beyond the limit of {MAX_FILE_SIZE >> 20} MiB", SPLIT_HINT)
             return False

@@ -96,6 +96,7 @@ def test_quoted_search_path_keeps_its_capitals(tmp_path):
 OVERSIZED = {
     "bytes": lambda: b"#" * (32 * 1024 * 1024 + 1),
     "values": lambda: "roles: [" + "a," * 2_000_000 + "]",
+    "roles": lambda: "roles:\n" + "".join(f"- name: u{number}\n" for number in range(84_000)),
     "members": lambda: f"memberships: [{{role: {names('g', 1000)}, members: {names('u', 1000)}}}]",
     "objects": lambda: (
         f"grants: [{{role: a, privileges: SELECT, object: {{type: table, schema: {names('s', 1000)}, "
@@ -124,8 +125,9 @@ def test_oversized_manifest_is_refused(tmp_path, case):
     assert "the limit of" in refuse(tmp_path, OVERSIZED[case]())
 
 
-def test_size_limit_covers_all_files_of_a_manifest(tmp_path):
-    padding = b"\n" * (17 << 20)
+@pytest.mark.parametrize("character", ["x", "\u00e9"])
+def test_size_limit_covers_all_files_of_a_manifest(tmp_path, character):
+    padding = b"\n#" + character.encode() * ((17 << 20) // len(character.encode()))
     assert list(read(tmp_path, ROLE + padding, "a.yml").roles) == ["bi"]
     assert "beyond the limit of 32 MiB" in refuse(tmp_path, b"roles: []" + padding, "b.yml")
 

@@ -260,7 +260,6 @@ def test_missing_privileges_are_reported_with_working_hints(db: Database, case: 
         db.changes_nothing(manifest, login_user="adm")
 
 
-@pytest.mark.smoke
 def test_all_missing_privileges_are_reported_at_once(db: Database) -> None:
     db.sql(PLAIN, "CREATE ROLE g; CREATE ROLE m; CREATE ROLE o; CREATE SCHEMA t AUTHORIZATION o; CREATE TABLE t.t ()")
     result = db.fails(
@@ -287,7 +286,6 @@ def test_all_missing_privileges_are_reported_at_once(db: Database) -> None:
     assert {problem["path"] for problem in result.problems} >= {"roles[1]", "roles[3]", "schemas[0]"}
 
 
-@pytest.mark.smoke
 @pytest.mark.each_version
 def test_member_of_the_owner_creates_and_transfers_schemas(db: Database) -> None:
     """The admin login can act as the owner but does not inherit its privileges."""
@@ -553,7 +551,6 @@ AS_OWNER = {
 }
 
 
-@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.parametrize("login", ["SUPERUSER", "CREATEROLE IN ROLE o"])
 @pytest.mark.parametrize("change", AS_OWNER)

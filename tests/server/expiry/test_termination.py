@@ -74,7 +74,6 @@ def test_blocker_that_loses_access_is_named_and_spared(db: Database, admin: dict
     check_spared(db.fails(manifest, "lock_timeout", check_too=False, **admin), loader)
 
 
-@pytest.mark.smoke
 @pytest.mark.slow
 def test_only_an_apply_terminates_a_blocker_of_its_own_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare("privilege", SOON), **admin)
@@ -128,7 +127,6 @@ def test_expiry_terminates_the_sessions_that_could_outlast_it(db: Database, admi
     assert is_alive(ben)
 
 
-@pytest.mark.smoke
 def test_terminate_sessions_is_part_of_the_approval(db: Database, admin: dict[str, Any]) -> None:
     def directory(*members: str, terminate: bool = False) -> dict[str, Any]:
         entry = {"role": "editors", "members": list(members), "manage_logins": True, "terminate_sessions": terminate}
@@ -167,7 +165,6 @@ def test_other_locks_on_the_store_are_spared(db: Database, options: dict[str, An
     check_spared(result, locker)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("kind", "statement"), [("privilege", "GRANT SELECT ON s.t TO ben"), ("login", "ALTER ROLE ann PASSWORD NULL")]
 )
@@ -248,7 +245,6 @@ def check_next_run_terminates(db: Database, admin: dict[str, Any], session: Sess
     assert db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings == []
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("kind", ["login", "membership"])
 def test_session_that_hid_during_startup_lasts_one_run(db: Database, admin: dict[str, Any], kind: str) -> None:
     assert db.reconcile({**declare("membership", None), **declare(kind, SOON)}, approve=True, **admin).changed

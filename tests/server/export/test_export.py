@@ -17,8 +17,6 @@ from tests.support.exports import get_entries
 from tests.support.harness import Database, Result
 from tests.support.strategies import quote
 
-pytestmark = pytest.mark.smoke
-
 
 def get_roles(result: Result) -> dict[str, Any]:
     """Return the exported roles by name."""

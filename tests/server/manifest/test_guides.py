@@ -17,8 +17,6 @@ from ansible_collections.pg_access.reconcile.plugins.modules.pg_role_reconcile i
 from tests.support.harness import Database
 from tests.support.playbooks import SHOP, Played, adapt_to_database, play, read_fences
 
-pytestmark = pytest.mark.smoke
-
 #: Each guide, with the database that it assumes.
 GUIDES = {
     "tutorial/get-started.md": """

@@ -16,8 +16,6 @@ import yaml
 
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 OPTIONS = {"fingerprint_key": "a key that only this test knows", "passwords": {"app": "correct horse battery"}}
 
 SETUP = """

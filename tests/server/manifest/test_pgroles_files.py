@@ -15,8 +15,6 @@ import pytest
 from tests.support.harness import Database
 from tests.support.state_store import AdminLogin
 
-pytestmark = pytest.mark.smoke
-
 K = {"fingerprint_key": "k-0123456789abcdef0123", "manifest_format": "pgroles"}
 
 SHOP = """

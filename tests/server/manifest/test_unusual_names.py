@@ -19,7 +19,6 @@ from tests.support.harness import UNCONNECTED, Database
 from tests.support.output_files import OutputFiles
 
 
-@pytest.mark.smoke
 def test_names_with_hyphens_work_everywhere(db: Database) -> None:
     db.sql("CREATE TABLE public.t (a int)")
     db.converge(
@@ -42,7 +41,6 @@ def test_names_with_hyphens_work_everywhere(db: Database) -> None:
     assert db.defaults() == {("app-owner", "app-schema", "r"): {'"app-ro"=r/"app-owner"'}}
 
 
-@pytest.mark.smoke
 def test_settings_of_a_role_with_a_hyphen_work(db: Database) -> None:
     db.converge("roles: [{name: app-ro, config: {work_mem: 8MB}}]")
     assert db.value("SELECT rolconfig FROM pg_roles WHERE rolname = 'app-ro'") == ["work_mem=8MB"]
@@ -263,7 +261,6 @@ def test_role_name_with_a_line_break_is_refused_before_sending(db: Database) -> 
     db.fails({"roles": [{"name": "two\nlines"}]}, "not_supported", "line break")
 
 
-@pytest.mark.smoke
 def test_odd_names_work_in_every_section(db: Database) -> None:
     odd = [db.role_name(name) for name in ODD]
     for name in odd:
@@ -362,7 +359,6 @@ def test_characters_missing_from_the_database_encoding_are_reported_before_chang
 SHELL = '"t\n\\! touch {directory}/ran\n\x1b[2K\u202e"'
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("commented_out", [False, True])
 def test_argument_types_are_escaped_like_other_names(
     db: Database, admin_login: Callable[..., dict[str, Any]], output: OutputFiles, commented_out: bool

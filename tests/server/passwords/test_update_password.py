@@ -23,8 +23,6 @@ from tests.support.passwords import (
     set_verifier,
 )
 
-pytestmark = pytest.mark.smoke
-
 HOW = ("on_change", "on_drift", "on_create", "always")
 
 

@@ -31,7 +31,6 @@ def list_creators(db: Database) -> set[str]:
     return {owner.strip('"') for owner, _schema, _kind in db.defaults()}
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("superuser", [True, False])
 def test_ignored_login_stays_droppable(app: Database, superuser: bool) -> None:
     options = {}
@@ -44,7 +43,6 @@ def test_ignored_login_stays_droppable(app: Database, superuser: bool) -> None:
     app.sql('DROP ROLE "v-1"')
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("creators", ["", ", creators: app_owner"])
 def test_ignoring_a_login_removes_the_default_privileges_of_earlier_runs(app: Database, creators: str) -> None:
     app.converge(MANIFEST)

@@ -38,13 +38,11 @@ def list_readable(db: Database) -> set[str]:
     return {table for table in tables if db.value("SELECT has_table_privilege('bi', %s, 'SELECT')", table)}
 
 
-@pytest.mark.smoke
 def test_summary_says_that_chunks_change_too(db: Database) -> None:
     result = db.converge(manage(ON_HYPERTABLE))
     assert "TimescaleDB repeats these changes on the chunks and compressed data of s.metrics" in str(result["summary"])
 
 
-@pytest.mark.smoke
 def test_grant_on_a_hypertable_leaves_closed_chunks_closed(db: Database) -> None:
     db.converge(manage(ON_HYPERTABLE, on_chunks("_hyper_*", state="absent")))
     assert list_readable(db) == {"s.metrics"}
@@ -56,7 +54,6 @@ def test_revoke_on_a_hypertable_leaves_a_named_chunk_open(db: Database) -> None:
     assert list_readable(db) == {FIRST}
 
 
-@pytest.mark.smoke
 def test_expiry_on_a_hypertable_leaves_a_named_chunk_open(db: Database) -> None:
     db.converge(manage(select_entry("bi", "metrics", SOON), on_chunks("_hyper_1_1_chunk")))
     pass_expiries(db)
@@ -64,7 +61,6 @@ def test_expiry_on_a_hypertable_leaves_a_named_chunk_open(db: Database) -> None:
     assert list_readable(db) == {FIRST}
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("setup", "grants"),
     [
@@ -82,7 +78,6 @@ def test_undo_restores_a_chunk_that_differed(db: Database, output: OutputFiles, 
     assert list_readable(db) == before
 
 
-@pytest.mark.smoke
 def test_chunks_change_owners_with_their_hypertable(db: Database) -> None:
     db.sql("CREATE ROLE former; GRANT ALL ON s.metrics TO bi")
     db.sql(*(f"ALTER TABLE {table} OWNER TO former" for table in ("s.metrics", *CHUNKS)))

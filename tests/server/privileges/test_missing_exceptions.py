@@ -50,7 +50,6 @@ def list_affected(result: Result) -> list[list[str]]:
     return [each["objects"] for each in result.find_findings("object_missing")]
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("keys", [{}, {"future": True}, {"columns": "id"}, {"until": SOON}], ids=str)
 def test_renamed_table_stays_closed(db: Database, admin: dict[str, Any], keys: dict[str, Any]) -> None:
     db.converge({"grants": [all_except("u", **keys)]}, **admin)

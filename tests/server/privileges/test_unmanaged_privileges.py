@@ -13,8 +13,6 @@ import pytest
 from tests.support.harness import Database, Result
 from tests.support.passwords import AdminLogin
 
-pytestmark = pytest.mark.smoke
-
 SETUP = "CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA hr; CREATE TABLE hr.wages (a int, b int)"
 WAGES = {"type": "table", "schema": "hr", "name": "wages"}
 

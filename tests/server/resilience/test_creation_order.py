@@ -14,8 +14,6 @@ from tests.support.harness import Database
 from tests.support.observations import assert_same, observe
 from tests.support.state_store import AdminLogin
 
-pytestmark = pytest.mark.smoke
-
 
 def for_each(template: str) -> list[str]:
     """Return a template's statements for each of two letters and, if it has ``{y}``, for each pair of them."""

@@ -32,7 +32,6 @@ grants:
 """
 
 
-@pytest.mark.smoke
 def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> None:
     db.sql(
         "CREATE ROLE auditor",
@@ -58,7 +57,6 @@ def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> N
     db.converge(manifest + "  - {role: auditor, privileges: [USAGE], object: {type: schema, name: inventory}}")
 
 
-@pytest.mark.smoke
 def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
     """Its function runs with the privileges of the current role, which here is the table's owner."""
     db.sql(
@@ -145,7 +143,6 @@ UNPLANNED = {
 }
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("statement", UNPLANNED)
 def test_unplanned_change_is_named_and_rolled_back(db: Database, admin: dict[str, Any], statement: str) -> None:
     db.sql(

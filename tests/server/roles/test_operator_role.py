@@ -12,8 +12,6 @@ import pytest
 
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 KEY = {"fingerprint_key": "a key that only this test knows"}
 
 #: The field in the manifest, two values, and the column of pg_roles.

@@ -55,7 +55,6 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return create_shop(db, admin_login)
 
 
-@pytest.mark.smoke
 def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, admin: dict[str, Any]) -> None:
     assert db.converge(declare("privilege", None), **admin).state_changes == []
     assert not db.converge({}, **EXPIRED_ONLY, **admin).changed
@@ -67,7 +66,6 @@ def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, a
     assert db.value("SELECT to_regnamespace('role_reconcile')") is None
 
 
-@pytest.mark.smoke
 def test_approval_survives_the_creation_of_the_store_by_another_task(db: Database, admin: dict[str, Any]) -> None:
     manifest = {"roles": [{"name": "guest", "until": SOON}]}
     approved = db.reconcile(manifest, check=True, **admin).plan_digest
@@ -158,7 +156,6 @@ def test_schema_swapped_in_during_the_run_is_refused(db: Database, admin: dict[s
     assert "trap sprung" not in db.server.log[start:]
 
 
-@pytest.mark.smoke
 def test_schema_swapped_in_during_the_trust_check_is_refused(db: Database) -> None:
     create_shop(db, db.create_admin)
     db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="owner", state_db=db.name)
@@ -329,7 +326,6 @@ def test_store_with_another_encoding_finds_its_roles(db: Database) -> None:
     assert len(db.reconcile({}, state_db="latin", **EXPIRED_ONLY).sql) == 1
 
 
-@pytest.mark.smoke
 def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
     assert db.reconcile(declare("login", SOON)).changed
     db.state.execute(TRAP.format(schema="role_reconcile"))
@@ -338,7 +334,6 @@ def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
     assert "trap sprung" not in db.server.log[start:]
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     "control",
     [

@@ -70,7 +70,10 @@ def test_expiries_are_enforced(db: Database, shop: dict[str, Any]) -> None:
 def test_temporary_access_keeps_its_policy_and_history(db: Database, shop: dict[str, Any], tmp_path: Path) -> None:
     assert db.reconcile({}, **EXPIRED_ONLY, **shop).changed
     assert "ann" not in db.members("editors")
-    request = {"group": "editors", "member": "ann", "duration": "1h", "reason": "INC-3"}
+    request = {"group": "editors", "member": "ann", "duration": "8h", "reason": "INC-3"}
+    # Within an hour of the revoke, the request continues the stored series, which has used some of its 8 hours.
+    assert "has had it since 2027-01-08 13:00:52+00" in db.temporary_access(MANIFEST, **request, **shop)["msg"]
+    db.state.execute("UPDATE role_reconcile.temporary_access SET revoked_at = revoked_at - interval '2 hours'")
     assert db.temporary_access(MANIFEST, **request, **shop).changed
     assert not db.reconcile(MANIFEST, check=True, output_dir=str(tmp_path / "out"), **shop).failed
     (history,) = tmp_path.glob("out/*/shop-temporary-access.csv")

@@ -151,12 +151,11 @@ def _find_grantees(
     statements: Iterable[Fact], sides: tuple[EffectiveAccess, EffectiveAccess]
 ) -> dict[tuple[str, str], RoleSet]:
     """Return the roles that the statements name, by object kind and schema."""
-    by_name = {role.name: (side, oid) for side in sides for oid, role in side.state.roles.items()}
     grantees: dict[tuple[str, str], RoleSet] = defaultdict(int)
     for fact in statements:
-        for name in fact.roles:
-            side, oid = by_name.get(name, (None, 0))
-            grantees[fact.form.kind, fact.schema] |= side.roles.bits[oid] if side else 0
+        for side in sides:
+            oids = filter(None, map(side.state.role_oid, fact.roles))
+            grantees[fact.form.kind, fact.schema] |= side.roles.collect(oids)
     return grantees
 
 

@@ -106,6 +106,11 @@ def _get_position(role: RoleSet) -> int:
     return role.bit_length() - 1
 
 
+def _add_members(closure: dict[int, RoleSet], position: int, members: RoleSet) -> None:
+    # A union is a copy, even with 0. Most groups have the same members at every level, which can share one integer.
+    closure[position] = closure[position] | members if position in closure else members
+
+
 class _Bits(Mapping[int, RoleSet]):
     """Each role's bit by OID. Stored, the bits would take memory that grows with the square of their number."""
 
@@ -156,8 +161,8 @@ class RoleGraph:
         self._bypassing = self.collect(role.oid for role in state.roles.values() if role.superuser or role.bypassrls)
 
         # By level and a group's bit position: the members that have its privileges, and those that can SET ROLE to it.
-        self._reaching: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
-        self._becoming: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
+        self._reaching: list[dict[int, RoleSet]] = [{} for _level in LEVELS]
+        self._becoming: list[dict[int, RoleSet]] = [{} for _level in LEVELS]
         for role in state.roles.values():
             self._add_role(role)
         for members in self._group_by_memberships():
@@ -185,12 +190,15 @@ class RoleGraph:
         """Return the roles that have the privileges of any of ``holders`` at a level, including superusers."""
         groups = holders & self._groups
         key = (level, to_key(groups))
-        if key not in self._reach_cache:
+        roles = self._reach_cache.get(key)
+        if roles is None:
             roles = self.superusers[level]
             for position in list_bits(groups):
                 roles |= self._reaching[level].get(position, 0)
-            self._reach_cache[key] = roles
-        return self._reach_cache[key] | (holders & self.all)
+            # The members of a single group, which is a power of two, are stored already.
+            if groups & (groups - 1):
+                self._reach_cache[key] = roles
+        return roles | (holders & self.all)
 
     def find_users(self, holders: RoleSet) -> Users:
         """Return the roles that have the privileges of any of ``holders``, immediately and after SET ROLE."""
@@ -301,12 +309,12 @@ class RoleGraph:
                 self._add_becoming(AFTER_SELF_GRANT, group, members)
 
     def _add_reaching(self, level: int, group: int, members: RoleSet) -> None:
-        self._reaching[level][self._positions[group]] |= members
+        _add_members(self._reaching[level], self._positions[group], members)
         if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
             self.superusers[AFTER_SELF_GRANT] |= members
 
     def _add_becoming(self, level: int, group: int, members: RoleSet) -> None:
-        self._becoming[level][self._positions[group]] |= members
+        _add_members(self._becoming[level], self._positions[group], members)
         if self._state.roles[group].superuser:
             self.superusers[level] |= members
 
@@ -315,4 +323,4 @@ class RoleGraph:
             self.superusers[level] |= self.superusers[level - 1]
             for closure in (self._reaching, self._becoming):
                 for position, members in closure[level - 1].items():
-                    closure[level][position] |= members
+                    _add_members(closure[level], position, members)

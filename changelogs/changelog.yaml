@@ -473,9 +473,9 @@ releases:
       - |
         **Manifests**
 
-        - A manifest is limited to 1,000,000 values, 250,000 entries (a role counts as three), and 750,000 combinations of roles, objects and columns,
-          counting each schema that a pattern matches, and its files together to 32 MiB. Use ``name: "*"`` or groups instead of long lists, or split the
-          manifest by database.
+        - A manifest is limited to 1,000,000 values, 250,000 entries (a role counts as five, and a listed schema as three), and 750,000 combinations of
+          roles, objects and columns, counting each schema that a pattern matches, and its files together to 32 MiB. Use ``name: "*"`` or groups instead of
+          long lists, or split the manifest by database.
         - The drift check fails for an empty manifest. Declare something, or remove the check.
       - |
         **Playbooks and AWX**
@@ -503,7 +503,7 @@ releases:
 
         - A lock in one database no longer delays ``revoke_expired`` in the others, except behind a pooler.
         - A task works on up to 24 databases at a time, with at most a quarter of the free connections, or on four behind a pooler.
-        - Plans are faster for many patterns, entries with ``if_exists``, and groups with temporary access, and need less memory for many logins.
+        - Plans are faster for many patterns, entries with ``if_exists``, and groups with temporary access, and need less memory for many roles.
       - |
         **Warnings and guards**
 

@@ -138,3 +138,10 @@ def test_schema_pattern_counts_toward_the_limit_on_entries(db: Database, listed:
     grant = {"role": "clerk", "privileges": "SELECT", "if_exists": True, "object": tables}
     manifest = {"roles": [{"name": "clerk"}], "schemas": [{"name": schemas}], "grants": [grant]}
     db.fails(manifest, "manifest_invalid", "beyond the limit of 250,000 entries")
+
+
+def test_roles_for_a_schema_pattern_count_toward_the_limit_on_entries(db: Database) -> None:
+    create_tables(db, 200, 0)
+    profiles = {f"p{number}": {"login": True} for number in range(251)}
+    manifest = {"profiles": profiles, "schemas": [{"name": "s*", "profiles": list(profiles)}]}
+    db.fails(manifest, "manifest_invalid", "beyond the limit of 250,000 entries")

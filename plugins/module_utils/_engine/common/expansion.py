@@ -15,6 +15,9 @@ from typing import NamedTuple
 MAX_ENTRIES = 250_000
 MAX_COMBINATIONS = 750_000
 
+#: A role costs more than a membership, because each set of roles in a plan has a bit for it.
+ENTRIES_PER_ROLE = 5
+
 SPLIT_HINT = "Use patterns, profiles and groups instead of listing every name, or split the manifest by database."
 
 

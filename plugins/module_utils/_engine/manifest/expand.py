@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from ..common.expansion import Expansion
+from ..common.expansion import ENTRIES_PER_ROLE, Expansion
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
 from ..common.privileges import KINDS, is_predefined
@@ -95,7 +95,7 @@ def _measure_profiles(declared: EntryCollector) -> Iterator[Expansion]:
     """Yield what each use of a profile adds to the manifest."""
     for binding in declared.bindings:
         if profile := declared.profiles.get(binding.profile):
-            yield Expansion(binding.source, len(profile.grants) + len(profile.default_privileges))
+            yield Expansion(binding.source, ENTRIES_PER_ROLE + len(profile.grants) + len(profile.default_privileges))
 
 
 def _find_api_roles(grants: list[GrantEntry], defaults: list[DefaultPrivilegeEntry]) -> frozenset[str]:

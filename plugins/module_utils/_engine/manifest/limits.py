@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from math import prod
 
-from ..common.expansion import Expansion
+from ..common.expansion import ENTRIES_PER_ROLE, Expansion
 from ..validation.fields import Fields
 
 #: The keys, scalars, lists and dicts in all files of one manifest. A grant of one privilege on one table has 13.
@@ -21,16 +21,17 @@ MAX_DEPTH = 100
 #: The number of values that a file's aliases may add. A few lines of nested aliases can otherwise exhaust any memory.
 MAX_ALIASED_VALUES = 500_000
 
-#: Planning a role takes as much time and memory as this many memberships.
-_ENTRIES_PER_ROLE = 2
+#: Planning a schema takes as much memory as this many further entries.
+_EXTRA_PER_SCHEMA = 2
 
 
 def measure_sections(fields: Fields) -> Iterator[Expansion]:
     """Yield the expansion of each entry with lists in a manifest part, without expanding any."""
     for entry in fields.elements("schemas"):
         yield Expansion(entry.path, _multiply(entry, "name", "profiles"), _multiply(entry, "creators", "keep_owner"))
+        yield Expansion(entry.path, _EXTRA_PER_SCHEMA * _multiply(entry, "name"))
     for entry in fields.elements("roles"):
-        yield Expansion(entry.path, _ENTRIES_PER_ROLE + _multiply(entry, "member_of"))
+        yield Expansion(entry.path, ENTRIES_PER_ROLE + len(entry.items("member_of")[1:]))
     for entry in fields.elements("memberships"):
         yield Expansion(entry.path, _multiply(entry, "role", "members"), _multiply(entry, "except"))
     for holder in (fields, *(fields["profiles"] or {}).values()):

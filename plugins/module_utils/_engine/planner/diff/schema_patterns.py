@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
-from ...common.expansion import SPLIT_HINT, Expansion, Tally
+from ...common.expansion import ENTRIES_PER_ROLE, SPLIT_HINT, Expansion, Tally
 from ...common.failure import as_failure
 from ...common.findings import Finding, join_names
 from ...common.patterns import is_pattern, matches, matches_any
@@ -124,7 +125,9 @@ class _PatternExpander:
             Expansion(source, len(self._match_managed(str(schema), source)) if is_pattern(schema) else 1, width)
             for source, schema, width in sizes
         )
-        if excess := Tally().add(expansions):
+        templates = (role for role in desired.roles.values() if role.is_template)
+        roles = (Expansion(each.source, ENTRIES_PER_ROLE * len(self._matches[str(each.schema)])) for each in templates)
+        if excess := Tally().add(chain(roles, expansions)):
             raise as_failure([Finding(path=excess.path, message=excess.message, hint=SPLIT_HINT)])
 
     def _add_matching_schemas(self, pattern: str, schema: DesiredSchema, known_schemas: Sequence[str]) -> None:

@@ -96,7 +96,12 @@ def test_quoted_search_path_keeps_its_capitals(tmp_path):
 OVERSIZED = {
     "bytes": lambda: b"#" * (32 * 1024 * 1024 + 1),
     "values": lambda: "roles: [" + "a," * 2_000_000 + "]",
-    "roles": lambda: "roles:\n" + "".join(f"- name: u{number}\n" for number in range(84_000)),
+    "roles": lambda: "roles:\n" + "".join(f"- name: u{number}\n" for number in range(50_001)),
+    "generated-roles": lambda: (
+        f"schemas: [{{name: {names('s', 26_000)}, profiles: [a, b]}}]\n"
+        "profiles: {a: {login: true}, b: {login: true}}"
+    ),
+    "schemas": lambda: f"schemas: [{{name: {names('s', 84_000)}}}]",
     "members": lambda: f"memberships: [{{role: {names('g', 1000)}, members: {names('u', 1000)}}}]",
     "objects": lambda: (
         f"grants: [{{role: a, privileges: SELECT, object: {{type: table, schema: {names('s', 1000)}, "

@@ -212,6 +212,32 @@ def test_expiry_job_needs_only_one_connection_to_login_db(db: Database) -> None:
     assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
 
 
+def test_login_db_is_not_blamed_for_the_connections_that_others_lack(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+    for name in "def":
+        tenants.add(f"t_{name}")
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
+    pass_expiries(db)
+    db.sql("ALTER ROLE adm CONNECTION LIMIT 2")
+    result = db.reconcile(None, **EXPIRED_ONLY, login_db="t_f", **tenants.admin)
+    assert result.failed and tenants.select(CAN_READ) == tenants.names[:-1], result
+    assert [name for name in tenants.names if f'database "{name}": could not' in result.msg] == tenants.names[:-1]
+
+
+@pytest.mark.parametrize("check", [True, False], ids=["check", "apply"])
+def test_revokes_in_an_unlisted_login_db_are_reported_under_its_name(
+    db: Database, admin_login: AdminLogin, check: bool
+) -> None:
+    tenants = Tenants(db, admin_login("pg_signal_backend", "pg_read_all_stats"))
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
+    pass_expiries(db)
+    options = {"login_db": "t_c", "databases": {"t_a": {}, "t_b": {}}, **EXPIRED_ONLY, **tenants.admin}
+    result = db.reconcile(None, check=check, **options)
+    assert result["databases"]["t_c"]["sql"] == result["databases"]["t_a"]["sql"] != [], result
+    assert result["cluster"]["sql"] == [] and "Databases t_a, t_b, t_c:" in result["summary"], result
+
+
 @pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (12, 4)])
 def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, limit: int, expected: int) -> None:
     for name in "defg":

@@ -58,7 +58,10 @@ def _merge_memberships(cluster: EntryCollector, declared: EntryCollector) -> Non
     """Add a manifest's memberships, except those that another manifest declares identically."""
     for key, membership in declared.memberships.items():
         first = cluster.memberships.get(key)
-        if first is None or replace(membership, source=first.source) != first:
+        if (
+            first is None
+            or replace(membership, source=first.source, overrides_directory=first.overrides_directory) != first
+        ):
             cluster.add_membership(membership)
     for group, path in declared.member_lists.items():
         cluster.member_lists.setdefault(group, path)
@@ -67,6 +70,8 @@ def _merge_memberships(cluster: EntryCollector, declared: EntryCollector) -> Non
     cluster.exclusive_groups |= declared.exclusive_groups
     for group, directory_group in declared.directory_groups.items():
         cluster.add_directory_group(group, directory_group)
+    for group, path in declared.released_groups.items():
+        cluster.released_groups.setdefault(group, path)
 
 
 def move_roles_to_cluster(policies: Mapping[str, Policy], cluster: EntryCollector) -> dict[str, Policy]:
@@ -109,5 +114,6 @@ def _with_roles(policy: Policy, source: EntryCollector) -> Policy:
         exclusive_groups=frozenset(source.exclusive_groups),
         member_of=source.member_of,
         directory_groups=source.directory_groups,
+        released_groups=source.released_groups,
         retirements=source.retirements,
     )

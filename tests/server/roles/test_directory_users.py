@@ -57,12 +57,12 @@ def test_sessions_of_a_removed_user_can_be_terminated(db: Database) -> None:
         bob.execute("SELECT 1")
 
 
-def test_declared_login_loses_only_its_membership(db: Database) -> None:
+def test_removed_user_loses_login_despite_its_entry(db: Database) -> None:
     db.reconcile(build_manifest("alice", "bob"))
     result = db.reconcile(build_manifest("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
     assert not result.failed, result
-    assert any('role "bob" was removed from "staff", but keeps LOGIN' in text for text in result.warnings)
-    assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
+    assert any('role "bob" has left the directory' in text for text in result.warnings)
+    assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 
 
@@ -388,7 +388,7 @@ def test_any_group_of_a_leaver_can_terminate_its_sessions(
 
 @pytest.mark.each_version
 @pytest.mark.parametrize("roles", [[], [{"name": "staff"}]], ids=["undeclared group", "declared group"])
-def test_past_expiry_removes_members_that_are_not_directory_users(
+def test_past_expiry_disables_a_declared_member_but_not_an_excepted_one(
     db: Database, admin_login: AdminLogin, roles: list[Any]
 ) -> None:
     db.sql("CREATE ROLE staff; CREATE ROLE other; CREATE ROLE contractor LOGIN; CREATE ROLE robot LOGIN")
@@ -404,7 +404,7 @@ def test_past_expiry_removes_members_that_are_not_directory_users(
     db.connect("contractor").execute("SET ROLE staff")
     db.converge(list_members(PAST), approve=True, **admin)
     assert (db.members("staff") - {"adm"}, db.members("other") - {"adm"}) == ({"ines"}, set())
-    assert db.attribute("contractor", "rolcanlogin") and db.attribute("robot", "rolcanlogin")
+    assert not db.attribute("contractor", "rolcanlogin") and db.attribute("robot", "rolcanlogin")
     db.sql("DROP ROLE robot")
     db.changes_nothing(list_members(PAST), **admin)
 

@@ -21,7 +21,7 @@ REASONS = frozenset(
         "mode", "external", "audit_role", "extension", "unmanaged_membership", "unmanaged_default", "predefined",
         "provider", "shared_object", "dangling_grantee", "automatic_membership", "unknown_kind", "unmanaged_password",
         "self_protection", "unmanaged_privilege", "object_missing", "database_setting", "other_owner", "additive_owner", "global_default", "ignored_owner",
-        "privileged_owner", "secret_setting", "new_partition", "public_has_it",
+        "privileged_owner", "secret_setting", "new_partition", "public_has_it", "directory",
     }
 )  # fmt: skip
 

@@ -69,7 +69,7 @@ def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iter
     # An entry with only the name would reset the attributes, including LOGIN.
     advice = "Copy each role's entries from an export, retire it, or add it to ignore_roles."
     if users := sorted({user.member for user in recorded}.intersection(role.name for role in undeclared)):
-        # With an entry, such a user would keep its access after leaving the directory.
+        # With an entry, such a user would stop an apply after leaving the directory.
         advice += f" For present or former directory users, remove the attribute instead: {join_names(users)}."
     message = f"undeclared roles: {join_names(labels, most=_MAX_NAMES)}. {advice}"
     return [Finding.info("roles_undeclared", message, roles=[role.name for role in undeclared])]

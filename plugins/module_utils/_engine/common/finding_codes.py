@@ -148,7 +148,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "privileges_unchecked": PASSES,
     "provider_privileges": PASSES,
     "public_on_future_objects": PASSES,
-    "removed_user_keeps_login": PASSES,
+    "removed_user_declared": PASSES,
     "removed_users_disabled": PASSES,
     "restriction_ineffective": PASSES,
     "result_too_large": PASSES,

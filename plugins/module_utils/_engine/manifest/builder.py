@@ -314,6 +314,8 @@ class Builder:
             if fields["manage_logins"]:
                 directory_group = DirectoryGroup(bool(fields["terminate_sessions"]), fields.elements("except"))
                 self._declared.add_directory_group(group, directory_group)
+            elif fields["manage_logins"] is False:
+                self._declared.released_groups.setdefault(group, fields.path)
             self._add_members(group, fields.items("members"))
 
     def add_member_list(self, group: str, fields: Fields, key: str) -> None:

@@ -68,6 +68,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         exclusive_groups=frozenset(declared.exclusive_groups),
         member_of=declared.member_of,
         directory_groups=declared.directory_groups,
+        released_groups=declared.released_groups,
         schemas=schemas,
         grants=tuple(grants),
         default_privileges=tuple(defaults),

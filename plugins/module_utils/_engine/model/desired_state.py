@@ -59,7 +59,10 @@ class DesiredState(Policy):
     Attributes:
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
-        synchronized: The group and member of each membership that another task has made from its directory.
+        declared_removed_users: The ``removed_users`` that have an entry.
+        former_users: The roles that have lost LOGIN by leaving a directory, in an earlier run.
+        synchronized: The group and member of each membership that is left to the directory of another task.
+        contested: The key and the source location that rule out each other membership of such a directory.
         admin_logins: The role whose authority the run uses, and the owners of the state store. The latter identify
             the usual admin login to a superuser or a reviewer.
         expired_roles: The roles that have expired, whether the manifest declares or only names them.
@@ -74,7 +77,10 @@ class DesiredState(Policy):
 
     removed_users: frozenset[str] = frozenset()
     unrecorded_users: frozenset[str] = frozenset()
+    declared_removed_users: frozenset[str] = frozenset()
+    former_users: frozenset[str] = frozenset()
     synchronized: frozenset[tuple[str, str]] = frozenset()
+    contested: Mapping[tuple[str, str], tuple[str, str]] = field(default_factory=dict)
     admin_logins: frozenset[str] = frozenset()
     expired_roles: frozenset[str] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()

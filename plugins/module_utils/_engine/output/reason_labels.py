@@ -15,6 +15,7 @@ REASON_LABELS = {
     "automatic_membership": "memberships that PostgreSQL granted to the creator of a role",
     "dangling_grantee": "privileges of roles that no longer exist",
     "database_setting": "settings for this database that mask config",
+    "directory": "memberships that are left to a directory",
     "extension": "differences on objects that belong to an extension",
     "external": "attributes, settings or comments of external roles",
     "global_default": "undeclared global default privileges that also apply to managed schemas",

@@ -14,13 +14,14 @@ from ..analysis.impact.grouping import Inventory, merge_facts
 from ..analysis.impact.owners import describe_stray_objects
 from ..analysis.impact.statements import list_statement_facts
 from ..analysis.impact.wording import name_objects, name_privileges
-from ..common.display_names import join_roles, quote_name, quote_role
+from ..common.display_names import format_count, join_roles, quote_name, quote_role
 from ..common.findings import INFO, MAX_LISTED_NAMES
 from ..common.grouping import group_by, select
 from ..common.privileges import ACCESS_ATTRIBUTES
-from ..model.changes import Change, Plan, describe_changes
+from ..model.changes import Change, Plan, RemoveMember, describe_changes
 from ..model.effects import Effect, PropertyEffect, RoleEffect, SchemaEffect, TransferEffect
 from ..model.snapshot import Snapshot
+from ..planner.diff.filters import DIRECTORY
 from .reason_labels import REASON_LABELS
 from .rows import Row, shorten
 
@@ -57,6 +58,8 @@ def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list
         if reason == "extension":
             # Wildcards do not cover an extension's objects, so the manifest does not really ask for these grants.
             changes = [change for change in changes if not change.only_adds]
+        if reason == DIRECTORY:
+            rows.append(Row("=", _count_synchronized(select(changes, RemoveMember))))
         if reason not in _REMEDIES or not changes:
             continue
         rows.append(Row("=", f"skipped: {REASON_LABELS[reason]}. {_REMEDIES[reason]}"))
@@ -64,6 +67,14 @@ def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list
         entries = [Row("=", text if complete else shorten(text, _LONGEST_ROW), 1) for text in texts]
         rows += _limit(entries, "skipped_changes", complete=complete)
     return rows
+
+
+def _count_synchronized(removals: Sequence[RemoveMember]) -> str:
+    """Describe the memberships of a directory by their number, because there can be thousands."""
+    memberships = {(each.group.name, each.member.name) for each in removals}
+    groups = shorten(join_roles(sorted({group for group, _member in memberships})), _LONGEST_ROW)
+    count = format_count(len(memberships), "membership")
+    return f"skipped: {count} left to a directory, in {groups}. If its sync has ended, give them manage_logins: false."
 
 
 def _limit(rows: list[Row], return_value: str, *, complete: bool) -> list[Row]:

@@ -15,17 +15,29 @@ from operator import itemgetter
 from typing import Any, NamedTuple
 
 from ..common.findings import join_names
+from ..common.grouping import group_by, select
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
-from ..model.changes import AlterOwner, Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
+from ..model.changes import (
+    AlterOwner,
+    Change,
+    Grant,
+    GrantDefault,
+    RemoveMember,
+    Revoke,
+    RevokeDefault,
+    SkippedChange,
+    SkippedEntry,
+)
 from ..model.objects import Object
 from ..model.statement import SHOWN
-from ..planner.diff.filters import UNMANAGED_PRIVILEGE
+from ..planner.diff.filters import DIRECTORY, UNMANAGED_PRIVILEGE
 from ..planner.sql.order import format_sql
 
 _KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 
-#: The maximum number of objects with unmanaged privileges, or with another owner, that are still listed individually.
+#: The maximum number of objects with unmanaged privileges or with another owner, and of a directory's memberships, that
+#: are still listed individually.
 _MAX_UNMANAGED_OBJECTS = 200
 
 
@@ -42,6 +54,7 @@ class _Part(NamedTuple):
         name: The object's name, or a summary of several names.
         columns: The columns, for column privileges.
         only: The one object of a GRANT or REVOKE to which the item is restricted.
+        others: The number of further members for which the item stands.
     """
 
     change: Change | SkippedEntry
@@ -53,6 +66,7 @@ class _Part(NamedTuple):
     name: str | None
     columns: tuple[str, ...] = ()
     only: Object | None = None
+    others: int = 0
 
 
 class SkippedItems:
@@ -87,6 +101,10 @@ def list_skipped_changes(skipped: Sequence[SkippedChange], *, brief: bool) -> Sk
     grouped_reasons = find_grouped_reasons(skipped)
     parts: list[_Part] = []
     stray_objects = sum(item.change.object_count for item in skipped if isinstance(item.change, AlterOwner))
+    if DIRECTORY in grouped_reasons:
+        synchronized = select([item.change for item in skipped if item.reason == DIRECTORY], RemoveMember)
+        parts += map(_merge_members, group_by(synchronized, lambda removal: removal.group).values())
+        skipped = [item for item in skipped if item.reason != DIRECTORY]
     for item in skipped:
         if isinstance(item.change, AlterOwner):
             grouped = brief or stray_objects > _MAX_UNMANAGED_OBJECTS
@@ -99,16 +117,22 @@ def list_skipped_changes(skipped: Sequence[SkippedChange], *, brief: bool) -> Sk
 def find_grouped_reasons(skipped: Iterable[SkippedChange]) -> Collection[str]:
     """Return the reasons whose changes are always listed briefly.
 
-    An extension can have hundreds of objects, and an unmanaged schema thousands. They must not crowd the plan out of
-    the result.
+    An extension can have hundreds of objects, an unmanaged schema thousands, and a directory as many users. They must
+    not crowd the plan out of the result.
     """
-    unmanaged_objects = 0
+    counts = {UNMANAGED_PRIVILEGE: 0, DIRECTORY: 0}
     for item in skipped:
         if item.reason == UNMANAGED_PRIVILEGE and isinstance(item.change, Revoke):
-            unmanaged_objects += len(item.change.target.objects)
-    if unmanaged_objects > _MAX_UNMANAGED_OBJECTS:
-        return {"extension", UNMANAGED_PRIVILEGE}
-    return {"extension"}
+            counts[item.reason] += len(item.change.target.objects)
+        elif item.reason == DIRECTORY:
+            counts[item.reason] += 1
+    return {"extension", *(reason for reason, count in counts.items() if count > _MAX_UNMANAGED_OBJECTS)}
+
+
+def _merge_members(removals: Sequence[RemoveMember]) -> _Part:
+    """Return one part for all memberships that a directory has given in a group."""
+    first = min(removals, key=lambda removal: removal.member.name)
+    return _Part(first, DIRECTORY, True, None, "role", None, first.group.name, others=len(removals) - 1)
 
 
 def _split_change(skipped: SkippedChange, *, brief: bool) -> Iterator[_Part]:
@@ -163,6 +187,8 @@ def _make_item(part: _Part) -> dict[str, Any]:
             target["names"] = [item.label for item in change.targets[0].objects]
     else:
         sql = format_sql(change, brief=part.brief)
+    if part.others:
+        sql += f" /* and {part.others} more */"
     return {
         "change": change.result_name,
         "role": part.role,

@@ -52,7 +52,7 @@ def preview_cluster(run: ManifestRun, db: Database, store: Store, others: Sequen
     guards_approved = guards.requires_approval if guards.in_workflow else bool(guards.guard_approvals)
     scope = ClusterPart(frozenset(str(entry.name) for entry in run.policy.grants if entry.kind == "database"))
     databases = [each.database for each in others]
-    goal = ObservedManifest(run.policy, run.get_cutoff(), databases, report=False)
+    goal = run.make_goal(databases, report=False)
     new_owners = {each.future_owner.role: each.database for each in others if each.future_owner}
     part = PartOptions(scope, run.get_identity(), guards_approved, new_owners=new_owners, databases=databases)
     return _preview(run, goal, db, store, options, part)
@@ -69,7 +69,7 @@ def preview_database(
     if run.future_owner is not None:
         roles = first.outcome.prepared or first.outcome.snapshot
         part = replace(part, creation=plan_creation(run.database, run.future_owner, roles))
-    goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
+    goal = run.make_goal([run.database], report=options.report)
     preview = _preview(run, goal, db, store, options, part)
     # Check mode goes on despite missing privileges, but an apply leaves such a database out, and both must agree. If no
     # apply can run anyway, the whole plan and all its prerequisites are more useful.

@@ -23,7 +23,6 @@ from ..model.parts import CLUSTER
 from ..planner.diff.roles.passwords import get_declared_passwords
 from ..reconcile.validate.approval import has_changes_to_approve
 from .manifest_run import ManifestRun
-from .observed_manifest import ObservedManifest
 from .options import make_options
 from .results import combine_results, compute_totals, make_facts
 from .rotation import Rotation, is_refusal
@@ -143,7 +142,7 @@ class ReconcileTask(WritingTask):
         with run.connect() as (db, store):
             run.handle_overdue(db, store, run.enforce_expiries(db, store))
             options = run.complete_options(db, run.database)
-            goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
+            goal = run.make_goal([run.database], report=options.report)
             if "" in self.request.policies:
                 outcome = run.run_main(db, store, goal, options)
             else:

@@ -87,6 +87,7 @@ class RemoveMember(_MembershipChange):
         grantor: The grantor. None before PostgreSQL 16, which stores one row per member.
         option: The option to revoke, or None for the whole membership.
         claimed: Whether the manifest manages the group's members. If not, the membership is only reported.
+        synchronized: Whether it is left to the directory that has given it.
         automatic: Whether PostgreSQL granted the membership to the group's creator.
         replaced: Whether the same membership remains through another grantor.
         lowered: The options that this remaining membership lacks.
@@ -103,6 +104,7 @@ class RemoveMember(_MembershipChange):
     grantor: RoleRef | None
     option: str | None = None
     claimed: bool = True
+    synchronized: bool = False
     automatic: bool = False
     replaced: bool = False
     lowered: frozenset[str] = frozenset()

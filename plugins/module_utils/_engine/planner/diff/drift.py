@@ -16,11 +16,11 @@ from ...model.changes import RemoveMember, Revoke, RevokeDefault, SkippedChange
 from ...model.desired_state import DesiredState
 from ...model.memberships import Memberships
 from ...model.snapshot import Snapshot
-from .filters import SECRET_SETTING
+from .filters import DIRECTORY, SECRET_SETTING
 from .scope import Scope, owns_for_provider
 
 #: The skipped revocations that are not drift: the user asks for them, or they concern no access or no known kind.
-_ACCEPTED = frozenset({"mode", "audit_role", "automatic_membership", "dangling_grantee", "unknown_kind"})
+_ACCEPTED = frozenset({"mode", DIRECTORY, "audit_role", "automatic_membership", "dangling_grantee", "unknown_kind"})
 
 
 def mark_drift(

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from ...analysis.guards.directories import find_directory_guards
 from ...analysis.guards.limits import (
     check_member_removals,
     find_adopted_roles,
@@ -32,6 +33,7 @@ def find_plan_guards(outcome: Outcome, authority: Authority | None, options: Opt
     guards += check_member_removals(plan, snapshot, desired, options.guards.max_member_removals)
     guards += find_unlisted_members(plan, desired)
     guards += find_adopted_roles(plan, snapshot, desired)
+    guards += find_directory_guards(plan, desired)
     guards += find_publication_guards(plan)
     guards += find_lasting_access_guards(plan.changes, snapshot, outcome.temporary_access)
     guards += find_dropped_objects(plan.changes, snapshot)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Manage the logins of directory users: members of groups with ``manage_logins`` that have no entry of their own."""
+"""Manage the logins of directory users, who are the members of groups with ``manage_logins``."""
 
 from __future__ import annotations
 
@@ -91,13 +91,13 @@ def resolve_directory_users(
 ) -> DesiredState:
     """Return the desired state with a login for each listed user, and without LOGIN and memberships for removed users.
 
-    Their other attributes are preserved. A role that the manifest declares or retires is governed by that entry.
-    Members that were never recorded as directory users are removed too, but are also listed in ``unrecorded_users``,
-    because they may be service accounts.
+    Their other attributes are preserved. An entry governs a user until it is removed, and then keeps everything but
+    LOGIN and the directory's memberships. Members without an entry that were never recorded as directory users are
+    removed too, but are also listed in ``unrecorded_users``, because they may be service accounts.
     """
     desired = _omit_unusable_users(_forget_members(desired, desired.expired_directory_users), snapshot)
-    with_own_entry = {*desired.roles, *desired.retirements}
-    users = _find_listed_users(desired, snapshot, with_own_entry)
+    listed = _find_listed_members(desired, records)
+    users = _make_listed_users(listed, desired, snapshot)
     recorded = _find_recorded_memberships(snapshot, records)
     current = {(row.group, row.member) for row in snapshot.memberships if not row.automatic}
     terminating = {
@@ -111,21 +111,27 @@ def resolve_directory_users(
     for group_oid, member_oid in sorted(current | recorded, key=lambda edge: [snapshot.ref(oid).name for oid in edge]):
         group = snapshot.ref(group_oid).name
         role = snapshot.roles.get(member_oid)
-        if group not in desired.directory_groups or role is None or role.name in users:
+        if group not in desired.directory_groups or role is None or role.name in listed or role.name in removed:
             continue
         is_recorded = (group_oid, member_oid) in recorded
-        if role.name in with_own_entry:
-            if is_recorded:
-                warnings += _warn_about_declared_login(role.name, group, desired)
-        elif _must_be_removed(role, group, is_recorded, desired, snapshot):
+        entry = desired.roles.get(role.name)
+        if role.name in desired.retirements or (entry is not None and not is_recorded):
+            continue
+        if _must_be_removed(role, group, is_recorded, desired, snapshot):
             removed.add(role.name)
             if not is_recorded:
                 unrecorded.add(role.name)
-            disabled = _make_user(role.name, desired.member_lists[group], role, login=False)
+            disabled = _disable_user(role, entry, desired.member_lists[group])
             users[role.name] = replace(disabled, terminate_sessions=member_oid in to_terminate)
+            warnings += _warn_about_declared_login(entry)
 
     sources = {name: users[name].source for name in removed}
-    memberships = {key: entry for key, entry in desired.memberships.items() if entry.member not in removed}
+    from_directory = {(record.group, record.member) for record in records}
+    memberships = {
+        (group, member): membership
+        for (group, member), membership in desired.memberships.items()
+        if member not in removed or (member in desired.roles and (group, member) not in from_directory)
+    }
     return replace(
         desired,
         roles={**desired.roles, **users},
@@ -135,6 +141,7 @@ def resolve_directory_users(
         # Keep earlier findings: when an applied plan is verified, the removed users are no longer members.
         removed_users=desired.removed_users | removed,
         unrecorded_users=desired.unrecorded_users | unrecorded,
+        declared_removed_users=frozenset(removed).intersection(desired.roles),
         warnings=tuple(warnings),
     )
 
@@ -153,31 +160,52 @@ def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, 
     return not is_ignored(role.name, policy)
 
 
-def _warn_about_declared_login(name: str, group: str, policy: Policy) -> list[Finding]:
-    """Warn if a recorded user has been removed from the group, but keeps LOGIN through an entry of its own."""
-    declared = policy.roles.get(name)
-    if declared is None or not declared.attributes.get("login") or (group, name) in policy.memberships:
+def _disable_user(role: Role, entry: DesiredRole | None, source: str) -> DesiredRole:
+    """Return what becomes of a removed user's entry, or a substitute for one that does not manage LOGIN."""
+    if entry is None or entry.external:
+        return replace(make_user(role.name, source, role, login=False), additive=entry is not None and entry.additive)
+    return replace(entry, attributes={**entry.attributes, "login": False}, password=None)
+
+
+def _warn_about_declared_login(entry: DesiredRole | None) -> list[Finding]:
+    """Warn if the entry of a removed user would make a task without the directory enable it again."""
+    if entry is None or not entry.attributes.get("login"):
         return []
-    return [
-        Finding.warning(
-            "removed_user_keeps_login",
-            f'role "{name}" was removed from "{group}", but keeps LOGIN because of {declared.source}',
-            roles=[name, group],
-        )
-    ]
+    message = f'role "{entry.name}" has left the directory, and is disabled despite {entry.source}'
+    hint = "Delete the entry, or give it login: false. Until then, an apply stops at a guard."
+    return [Finding.warning("removed_user_declared", message, roles=[entry.name], hint=hint)]
 
 
-def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[str]) -> dict[str, DesiredRole]:
-    """Return a login for each listed directory user that the manifest neither declares nor retires."""
+def _find_listed_members(desired: DesiredState, records: Sequence[DirectoryUser]) -> dict[str, str]:
+    """Return the source location that lists each directory user.
+
+    Any entry can add a member to a group with ``manage_logins``, but none keeps a user who came from the directory.
+    """
+    other_groups = desired.member_lists.keys() - desired.directory_groups.keys()
+    from_directory = {record.member for record in records if record.removed or record.group in other_groups}
+    listed = {}
+    for (group, name), membership in desired.memberships.items():
+        if desired.manages_login(group, name) and (membership.is_listed or name not in from_directory):
+            listed[name] = membership.source
+    # The expiry of an entry has ended its memberships, although the user has not left.
+    for group, name in desired.expired_memberships:
+        if group in desired.directory_groups and name in desired.roles and desired.roles[name].expired:
+            listed[name] = desired.roles[name].source
+    return listed
+
+
+def _make_listed_users(listed: Mapping[str, str], desired: DesiredState, snapshot: Snapshot) -> dict[str, DesiredRole]:
+    """Return a login for each listed user whose LOGIN no entry decides."""
     users: dict[str, DesiredRole] = {}
-    for (group, name), membership in policy.memberships.items():
-        if not policy.manages_login(group, name) or name in with_own_entry:
+    for name, source in listed.items():
+        entry = desired.roles.get(name)
+        if name in desired.retirements or not (entry is None or (entry.external and name in desired.former_users)):
             continue
         if is_predefined(name) or snapshot.is_provider(name) or name in API_ROLES:
             continue
         oid = snapshot.role_oid(name)
-        existing = None if oid is None else snapshot.roles[oid]
-        users[name] = _make_user(name, membership.source, existing, login=True)
+        user = make_user(name, source, None if oid is None else snapshot.roles[oid], login=True)
+        users[name] = replace(user, additive=entry is not None and entry.additive)
     return users
 
 
@@ -198,7 +226,7 @@ def _find_recorded_memberships(snapshot: Snapshot, records: Sequence[DirectoryUs
     return recorded
 
 
-def _make_user(name: str, source: str, existing: Role | None, *, login: bool) -> DesiredRole:
+def make_user(name: str, source: str, existing: Role | None, *, login: bool) -> DesiredRole:
     """Return an entry that sets LOGIN, and preserves the other attributes of an existing role."""
     attributes: dict[str, Any] = {}
     if existing is not None:

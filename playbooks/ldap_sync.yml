@@ -1,5 +1,5 @@
 ---
-# Apply a manifest together with the users and group memberships from an LDAP directory.
+# Synchronize users and group memberships from an LDAP directory. With plan, also apply the rest of the manifest.
 # The bind password is read from the LDAP_PASSWORD environment variable.
 #
 #   ansible-playbook pg_access.reconcile.ldap_sync -e @ldap.yml -e manifest=access/shop.yml
@@ -76,6 +76,7 @@
              else undef(hint='The manifest variable is required. Add -e manifest=FILE.') }}
         databases: "{{ _pg_access_databases if databases is defined else omit }}"
         exclude_databases: "{{ omit if _pg_access_excluded_databases == [] else _pg_access_excluded_databases }}"
+        _sync: true
       vars:
         _pg_access_ldap_manifest: >-
           {{ _pg_access_search.results

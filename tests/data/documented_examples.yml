@@ -63,6 +63,7 @@ docs/how-to/ssh.md:
   "# postgres.yml": {by: tests/server/execution/test_ssh.py}
 docs/how-to/ldap.md:
   "# ldap.yml": {by: tests/server/roles/test_ldap_sync.py}
+  "# leave.yml": {by: tests/server/roles/test_directory_records.py}
 docs/how-to/migrate-from-other-tools.md:
   "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
   "# after.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}

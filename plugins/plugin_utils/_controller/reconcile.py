@@ -23,7 +23,7 @@ from ...module_utils._engine.tasks.arguments import read_fingerprint_key
 from ...module_utils._engine.tasks.failures import add_findings
 from ...module_utils._engine.tasks.protocol import Output, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
-from .._loading.compile import compile_policies
+from .._loading.compile import compile_policies, compile_policy
 from .._rendering.output_directory import OutputDirectory
 from .plans import DIGEST, number_name
 from .task import ControllerTask, Executor, Invocation
@@ -31,6 +31,9 @@ from .undo_handshake import apply_with_undo_scripts
 
 #: The private argument with which the drift check leaves the scripts in ``output_dir`` alone. Only check mode obeys it.
 _REPORTS_ONLY_ARGUMENT = "_reports_only"
+
+#: The private argument with which ``ldap_sync`` says that the last item of ``manifest`` is its directory.
+_SYNC_ARGUMENT = "_sync"
 
 
 class ReconcileController(ControllerTask):
@@ -44,6 +47,7 @@ class ReconcileController(ControllerTask):
     def __init__(self, invocation: Invocation) -> None:
         super().__init__(invocation)
         self._reports_only = bool(self.arguments.pop(_REPORTS_ONLY_ARGUMENT, False)) and invocation.check_mode
+        self._is_sync = bool(self.arguments.pop(_SYNC_ARGUMENT, False))
 
     def check_params(self) -> list[Finding]:
         params = self.params
@@ -61,6 +65,8 @@ class ReconcileController(ControllerTask):
         return compile_policies(self.arguments, self.secrets)
 
     def complete_request(self, request: Request) -> Request:
+        if self._is_sync and self.params["plan"] is None:
+            request = replace(request, directory=compile_policy({"manifest": self.arguments["manifest"][-1:]}))
         if not self.params["output_dir"]:
             return request
         try:

@@ -312,3 +312,10 @@ def test_apply_without_passwords_names_the_logins_that_it_skips(db: Database) ->
     ):
         findings = db.reconcile(manifest, **options).findings
         assert [each["roles"] for each in findings if each["code"] == "passwords_skipped"] == expected
+
+
+def test_rotation_keeps_the_members_of_a_login(db: Database, admin_login: AdminLogin) -> None:
+    shop = Shop(db, admin_login(), cluster=False)
+    member = {"name": "deployers", "member_of": "app"}
+    assert not shop.run(member, passwords={"app": OLD}).failed
+    assert shop.run(member, NEWCOMER, plan={}).sql == ROTATION

@@ -15,8 +15,9 @@ import socket
 import struct
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import Any
 
 import companions
 import psycopg
@@ -123,6 +124,12 @@ def play(db: Database, directory: slapd.Directory, project: Path, *words: str) -
     return done.stdout + done.stderr
 
 
+def apply_manifest(db: Database, project: Path, manifest: str) -> None:
+    """Write the playbook's manifest, and apply it without the directory."""
+    (project / "shop.yml").write_text(manifest, encoding="utf-8")
+    assert not db.reconcile(manifest).failed
+
+
 def list_members(db: Database, group: str) -> set[str]:
     query = "SELECT member::regrole::text FROM pg_auth_members WHERE roleid = %s::regrole"
     return {name for (name,) in db.query(query, group)}
@@ -132,7 +139,7 @@ def list_members(db: Database, group: str) -> set[str]:
 def test_company_directory_is_synchronized(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     company = Company()
     directory.load(company.write())
-    (tmp_path / "shop.yml").write_text("roles: [{name: shop_editor}, {name: shop_reader}]", encoding="utf-8")
+    apply_manifest(db, tmp_path, "roles: [{name: shop_editor}, {name: shop_reader}]")
 
     def check() -> None:
         editors, readers = company.list_users("g20"), company.list_users("g21") | company.list_users("g22")
@@ -196,7 +203,7 @@ homeDirectory: /
 def test_posix_account_is_not_restored_when_its_expiry_disappears(
     db: Database, directory: slapd.Directory, tmp_path: Path
 ) -> None:
-    (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
+    apply_manifest(db, tmp_path, "roles: [{name: shop_reader}]")
 
     def synchronize(expiry: str) -> tuple[bool, set[str]]:
         directory.load(POSIX + ACCOUNT.format("ann") + ACCOUNT.format("bob") + expiry)
@@ -208,10 +215,13 @@ def test_posix_account_is_not_restored_when_its_expiry_disappears(
     assert synchronize("") == (True, {"ann"})
 
 
-def sync_readers(db: Database, directory: slapd.Directory, project: Path, *users: str, **variables: object) -> str:
+def sync_readers(
+    db: Database, directory: slapd.Directory, project: Path, *users: str, words: Sequence[str] = (), **variables: Any
+) -> str:
     """Run the playbook for a directory that has these users, and return its output."""
     directory.load(POSIX + "".join(map(ACCOUNT.format, users)))
-    return play(db, directory, project, "-e", json.dumps({"ldap_groups": {"readers": "shop_reader"}, **variables}))
+    variables = {"ldap_groups": {"readers": "shop_reader"}, **variables}
+    return play(db, directory, project, "-e", json.dumps(variables), *words)
 
 
 @pytest.mark.slow
@@ -231,7 +241,7 @@ def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.D
         raw = bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, 4_000_000_001, 22, 33, rid)
         return f"objectSid:: {base64.b64encode(raw).decode()}\n"
 
-    (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
+    apply_manifest(db, tmp_path, "roles: [{name: shop_reader}]")
     users = [
         f"{ACCOUNT.format(name)}{write_sid(1100 + number)}primaryGroupID: {rid}\n"
         for number, (name, rid) in enumerate({"ann": 513, "petr": 1200, "mira": 513}.items())
@@ -245,7 +255,7 @@ def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.D
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", RUN_OPTIONS["reconciliation_mode"]["choices"])
 def test_mode_removes_users_or_is_refused(db: Database, directory: slapd.Directory, tmp_path: Path, mode: str) -> None:
-    (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
+    apply_manifest(db, tmp_path, "roles: [{name: shop_reader}]")
     assert "failed=0" in sync_readers(db, directory, tmp_path, "ann", "bob")
     output = sync_readers(db, directory, tmp_path, "ann", reconciliation_mode=mode)
     if mode in ("authoritative", "adopt"):
@@ -260,7 +270,7 @@ def test_planning_and_connection_variables_are_obeyed(
 ) -> None:
     db.sql("CREATE ROLE veteran; CREATE ROLE founder; CREATE ROLE keeper; CREATE SCHEMA books AUTHORIZATION founder")
     db.sql("CREATE ROLE shop_reader; GRANT USAGE ON SCHEMA books TO shop_reader")
-    variables: dict[str, object] = {**admin_login("veteran", "shop_reader"), "reconciliation_mode": "adopt"}
+    variables: dict[str, Any] = {**admin_login("veteran", "shop_reader"), "reconciliation_mode": "adopt"}
     if "login_user" in variables:
         db.sql("GRANT founder, keeper TO adm")
     manifest = "{roles: [{name: shop_reader}], schemas: [{name: books, owner: keeper}], retirements: [{role: veteran}]}"
@@ -271,16 +281,19 @@ def test_planning_and_connection_variables_are_obeyed(
 
     before = db.snapshot()
     for setting, error in (
-        ({"max_revokes": 0}, "max_revokes"),
+        ({"max_revokes": 0, "plan": "sync.plan", "words": ["--check"]}, "max_revokes"),
         ({"expected_system_identifier": "1"}, "wrong_cluster"),
         ({"login_host": "127.0.0.1", "ssl_mode": "require"}, "SSL"),
     ):
         output = sync_readers(db, directory, tmp_path, "ann", **variables, **setting)
         assert error in output.partition("FAILED!")[2] and db.snapshot() == before, output
 
+    variables["adopt_schema_owners"] = True
     output = sync_readers(db, directory, tmp_path, "ann", **variables)
+    assert "failed=0" in output and "wait for an apply" in " ".join(output.split()), output
     assert {"ann", "veteran"} <= db.roles() and db.value(owner) == "founder", output
-    output = sync_readers(db, directory, tmp_path, "ann", **variables, adopt_schema_owners=True)
+    for words in (["--check"], []):
+        output = sync_readers(db, directory, tmp_path, "ann", **variables, plan="sync.plan", words=words)
     assert "veteran" in db.roles() and db.value(owner) == "keeper", output
 
 

@@ -171,7 +171,8 @@ class TaskDatabase(Catalog):
         declared = ""
         admin_groups = set()
         if "suggested_sql" in result:
-            files = [Path(path).read_bytes() for path in manifest] if isinstance(manifest, list) else []
+            parts = manifest if isinstance(manifest, list) else []
+            files = [Path(part).read_bytes() for part in parts if not isinstance(part, dict)]
             declared = str([manifest, files, options])
             if isinstance(manifest, dict):
                 admin_groups = list_declared_groups(manifest, admin)

@@ -95,6 +95,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "cannot_terminate_sessions": PASSES,
     "children_of_other_owner": PASSES,
     "commit_recovered": PASSES,
+    "changes_waiting": PASSES,
     "commit_warning": PASSES,
     "cron_jobs_orphaned": PASSES,
     "cron_jobs_unreadable": PASSES,

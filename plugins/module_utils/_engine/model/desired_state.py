@@ -63,6 +63,7 @@ class DesiredState(Policy):
         former_users: The roles that have lost LOGIN by leaving a directory, in an earlier run.
         synchronized: The group and member of each membership that is left to the directory of another task.
         contested: The key and the source location that rule out each other membership of such a directory.
+        only_memberships: For a scheduled sync, the memberships that the plan may change. It then changes no objects.
         admin_logins: The role whose authority the run uses, and the owners of the state store. The latter identify
             the usual admin login to a superuser or a reviewer.
         expired_roles: The roles that have expired, whether the manifest declares or only names them.
@@ -81,6 +82,7 @@ class DesiredState(Policy):
     former_users: frozenset[str] = frozenset()
     synchronized: frozenset[tuple[str, str]] = frozenset()
     contested: Mapping[tuple[str, str], tuple[str, str]] = field(default_factory=dict)
+    only_memberships: frozenset[tuple[str, str]] | None = None
     admin_logins: frozenset[str] = frozenset()
     expired_roles: frozenset[str] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()

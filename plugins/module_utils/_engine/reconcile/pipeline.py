@@ -60,6 +60,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
         if goal.checks_closed_access:
             assess_closed_access(db.connection, proposal, assessment, options)
+        assessment.open_access = goal.select_open_access(assessment.open_access)
         assessment.warnings += goal.list_warnings(db, proposal, assessment.access, options)
 
         goal.observe(db, proposal, assessment.access, progress)

@@ -12,16 +12,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from ..common.timestamps import is_past
 from ..db.database import Database
 from ..model.changes import Change, Plan
 from ..model.code_use import CodeUse
 from ..model.desired_state import DesiredState
 from ..model.options import Planning
-from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
+from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
+from ..planner.diff.roles.passwords import find_rotatable_logins
 from ..planner.diff.scope import Scope
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -39,12 +39,8 @@ class RotatePasswords(Goal):
     guards_subscriptions = False
 
     def __init__(self, policy: Policy, cutoff: datetime, *, keyed: bool) -> None:
-        roles = {
-            name: role
-            for name, role in policy.roles.items()
-            if role.password is not None and not is_past(role.until, cutoff)
-        }
-        self.policy = Policy(roles=roles)
+        self.policy = Policy(roles={name: role for name, role in policy.roles.items() if role.password is not None})
+        self._cutoff = cutoff
         self._keyed = keyed
 
     def add_unmanaged_privileges(self, db: Database, inspection: Inspection) -> Snapshot:
@@ -62,17 +58,10 @@ class RotatePasswords(Goal):
     def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
         if self._keyed and not records.status.exists:
             return DesiredState()  # The fingerprints need the store, whose creation needs approval.
-        roles = {}
-        for name, declared in self.policy.roles.items():
-            oid = snapshot.role_oid(name)
-            if oid is None or not snapshot.roles[oid].login:
-                continue
-            if declared.managed_password and name not in records.adopted_passwords:
-                continue
-            if oid == snapshot.server.session_user and db.connection.pgconn.used_password:
-                continue  # The task is about to fail, and its next attempt must still be able to connect.
-            attributes = {key: getattr(snapshot.roles[oid], key) for key in ATTRIBUTE_DEFAULTS}
-            roles[name] = DesiredRole(name, declared.source, attributes=attributes, password=declared.password)
+        roles = find_rotatable_logins(self.policy, snapshot, records, self._cutoff)
+        if db.connection.pgconn.used_password:
+            # The task is about to fail, and its next attempt must still be able to connect.
+            roles.pop(snapshot.ref(snapshot.server.session_user).name, None)
         return DesiredState(roles=roles)
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:

@@ -41,6 +41,7 @@ class ObservedManifest(ApplyManifest):
         databases: The databases whose access the task's plan shows. A note names any others that its changes affect.
 
     Attributes:
+        report: Whether the task writes the database's reports.
         overview: The access of all roles, if there is a report.
     """
 
@@ -50,7 +51,7 @@ class ObservedManifest(ApplyManifest):
     def __init__(self, policy: Policy, cutoff: datetime, databases: Collection[str], *, report: bool) -> None:
         super().__init__(policy, cutoff)
         self._databases = databases
-        self._report = report
+        self.report = report
         self.overview: AccessOverview | None = None
 
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
@@ -78,7 +79,7 @@ class ObservedManifest(ApplyManifest):
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection
         self.overview = None
-        if self._report and access is not None:
+        if self.report and access is not None:
             from ..explain.overview import build_overview
 
             progress.start("explain")

@@ -36,6 +36,7 @@ class Request:
         check_mode: Whether the task runs in check mode.
         diff: Whether to return a diff.
         policies: The policy for each database. An empty name stands for the database of the connection options.
+        directory: For a sync without an approved plan, the part of the manifests that it applies.
         secrets: The secrets that the controller found in the passwords and the manifests.
         public_names: The names in the manifests, which are not masked even if they contain a secret.
         report: Whether to return the scripts and the report data for ``output_dir``.
@@ -54,6 +55,7 @@ class Request:
     check_mode: bool = False
     diff: bool = False
     policies: Mapping[str, Policy] = field(default_factory=dict)
+    directory: Policy | None = None
     secrets: tuple[str, ...] = field(default=(), repr=False)
     public_names: tuple[str, ...] = ()
     report: bool = False
@@ -79,6 +81,7 @@ class Request:
             "check_mode": self.check_mode,
             "diff": self.diff,
             "policies": policies,
+            "directory": None if self.directory is None else dump_policy(self.directory)[0],
             "public_names": self.public_names,
             "report": self.report,
             "saved_undo": self.saved_undo,
@@ -107,6 +110,7 @@ class Request:
             check_mode=request["check_mode"],
             diff=request["diff"],
             policies=policies,
+            directory=None if request["directory"] is None else load_policy(request["directory"], {}),
             secrets=tuple(secrets["secrets"]),
             public_names=tuple(request["public_names"]),
             report=request["report"],

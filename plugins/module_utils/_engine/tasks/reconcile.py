@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..catalog.databases import list_databases, list_undeclared
@@ -18,8 +19,11 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Cause, Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, Finding, join_names
 from ..db.driver_check import require_psycopg
+from ..db.errors import errors_as_failures
 from ..model.changes import select_sent_passwords
 from ..model.parts import CLUSTER
+from ..model.policy import Policy
+from ..output.outcome import Outcome
 from ..planner.diff.roles.passwords import get_declared_passwords
 from ..reconcile.validate.approval import has_changes_to_approve
 from .manifest_run import ManifestRun
@@ -70,10 +74,39 @@ class ReconcileTask(WritingTask):
             if run.report_failure is not None and self.request.check_mode:
                 raise run.report_failure
         self._require_fingerprint_key()
+        if self.request.directory is not None:
+            self._report_waiting_changes(self.request.directory)
         if self.request.check_mode:
             self._announce_rotation()
         elif not (self.runs[0].only_revokes or self.runs[0].policy.directory_groups):
             self._warn_about_skipped_passwords()
+
+    def _report_waiting_changes(self, directory: Policy) -> None:
+        """Plan the whole manifest once a scheduled sync is finished, so that nothing in it can delay that.
+
+        Raises:
+            Failure: The directory maps a group that does not exist.
+        """
+        from .waiting_changes import require_mapped_groups, warn_about_waiting_changes
+
+        own = self._list_main_outcomes()
+        require_mapped_groups(directory, self.runs[0].policy, own[0], applied=not self.request.check_mode)
+
+        check = ReconcileTask(replace(self.request, check_mode=True, diff=False, report=False, directory=None))
+        check.params = {**self.params, "update_password": "on_create"}
+        check.journal.signals = self.journal.signals
+        failure = None
+        try:
+            with errors_as_failures():
+                check.perform()
+        except Failure as error:
+            failure = error.masked(check.journal.redactor.mask_secrets)
+        whole = check._list_main_outcomes()
+        uncommitted = own if self.request.check_mode else []
+        self.journal.findings += warn_about_waiting_changes(whole, uncommitted, check.journal.findings, failure)
+
+    def _list_main_outcomes(self) -> list[Outcome]:
+        return [run.main for run in self.runs if run.main is not None]
 
     def _warn_about_skipped_passwords(self) -> None:
         """Warn if the task has no ``passwords``, so that "no changes" does not pass for a rotation."""
@@ -177,7 +210,7 @@ class ReconcileTask(WritingTask):
 
     def _announce_rotation(self) -> None:
         """In check mode, name the passwords that an apply would set although it can be refused."""
-        outcomes = [run.main for run in self.runs if run.main is not None]
+        outcomes = self._list_main_outcomes()
         if not (outcomes and select_sent_passwords(outcomes[0].plan.changes)):
             return
         problems = [problem for each in outcomes for problem in (*each.verdict.problems, *each.verdict.stops)]

@@ -174,8 +174,14 @@ def combine_results(values: dict[str, Any], databases: Sequence[dict[str, Any]],
     # The AWX artifact repeats the summary. Ansible shows only the diff at the top level.
     limit = MAX_RESULT_SIZE - len(json.dumps(summary))
     result = {**add_parts(lambda name: name != "diff"), **lists}
+    lists["skipped_changes"] = [item for part in parts for item in part["skipped_changes"]]
     if measure(result) <= limit:
-        return result
+        # The parts have these items too, so they are no reason to drop anything else.
+        skipped = {"skipped_changes": lists["skipped_changes"]}
+        halve_until_fitting(skipped, limit - measure(result))
+        if len(skipped["skipped_changes"]) < len(lists["skipped_changes"]):
+            result["truncated"] = True
+        return {**result, **skipped}
     result = {**add_parts(_ESSENTIAL.__contains__), **dict.fromkeys(lists, ()), "truncated": True}
     halve_until_fitting(lists, limit - measure(result))
     return {**result, **lists}

@@ -94,31 +94,28 @@ def plan_directory_users(
         if all(record.removed for record in previous):
             added.append(AddDirectoryUser(group, member, tuple(record.id for record in previous)))
 
-    planned: list[StateChange] = [*added]
     remaining = {(after.ref(row.group).name, after.ref(row.member).name) for row in after.memberships}
     revoked = {(each.group.name, each.member.name) for each in select(changes, RemoveMember) if not each.entry_expired}
     disabled = desired.removed_users - {role.name for role in after.roles.values() if role.login}
     returning = {each.role.name for each in select(changes, AlterRole) if each.attributes.get("login")}
     returning.update(change.member for change in added)
     own_users = _find_own_users(desired, records)
+    closed = []
     for record in records:
         key = (record.group, record.member)
-        if key in listed:
-            continue
         is_own = record.member in own_users
+        is_kept = record.member in disabled and not record.removed and _outlasts_removal(record, desired)
         if record.group in desired.released_groups and not is_own:
-            planned.append(RemoveDirectoryUser(record, disabled=False))
+            has_ended = True
         elif record.removed:
-            if record.member in returning:
-                planned.append(RemoveDirectoryUser(record, disabled=False))
-        elif not is_own:
-            if key in revoked and key not in remaining:
-                planned.append(RemoveDirectoryUser(record, disabled=False))
-        elif record.member in disabled and _outlasts_removal(record, desired):
-            planned.append(RemoveDirectoryUser(record, disabled=True))
-        elif _is_withdrawn(record, desired, remains=key in remaining):
-            planned.append(RemoveDirectoryUser(record, disabled=False))
-    return planned
+            has_ended = record.member in returning
+        elif is_own:
+            has_ended = is_kept or _is_withdrawn(record, desired, remains=key in remaining)
+        else:
+            has_ended = key in revoked and key not in remaining
+        if has_ended and key not in listed:
+            closed.append(RemoveDirectoryUser(record, disabled=is_kept))
+    return [*added, *closed]
 
 
 def _outlasts_removal(record: DirectoryUser, desired: DesiredState) -> bool:

@@ -11,8 +11,10 @@ from __future__ import annotations
 import hmac
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from datetime import datetime
 
 from ....common.grouping import group_by
+from ....common.timestamps import is_past
 from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
 from ....model.changes import Change, DropRole, Plan, RoleChange, SetPassword
 from ....model.desired_state import DesiredState
@@ -25,6 +27,7 @@ from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePas
 from ...sql.digest import list_state_to_approve, needs_approval
 from ..filters import is_specifically_ignored
 from .attributes import is_external, keeps_omitted
+from .directory_users import make_user
 
 
 def get_declared_passwords(policy: Policy) -> dict[str, Password]:
@@ -32,8 +35,25 @@ def get_declared_passwords(policy: Policy) -> dict[str, Password]:
     return {role.name: role.password for role in policy.roles.values() if role.password is not None}
 
 
+def find_rotatable_logins(
+    policy: Policy, snapshot: Snapshot, records: Records, now: datetime
+) -> dict[str, DesiredRole]:
+    """Return an entry that sets nothing but the password for each existing login whose password needs no approval."""
+    roles = {}
+    for name, declared in policy.roles.items():
+        oid = snapshot.role_oid(name)
+        if declared.password is None or is_past(declared.until, now) or oid is None or not snapshot.roles[oid].login:
+            continue
+        if declared.managed_password and name not in records.adopted_passwords:
+            continue
+        roles[name] = replace(
+            make_user(name, declared.source, snapshot.roles[oid], login=True), password=declared.password
+        )
+    return roles
+
+
 def find_password_changes(
-    policy: Policy, snapshot: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
+    policy: DesiredState, snapshot: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
 ) -> list[RoleChange]:
     """Return the changes that set or remove passwords.
 
@@ -54,17 +74,19 @@ def find_password_changes(
         elif declared.expired:
             continue  # The role can no longer log in.
         elif password is None:
-            changes += _plan_removal(declared, snapshot.roles[oid], snapshot)
+            changes += _plan_removal(
+                declared, snapshot.roles[oid], snapshot, has_left=declared.name in policy.removed_users
+            )
         elif _must_be_sent(declared, password, snapshot.roles[oid], snapshot, options):
             changes.append(SetPassword(snapshot.ref(oid), password.source, external=is_external(declared)))
     return changes
 
 
-def _plan_removal(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[SetPassword]:
+def _plan_removal(declared: DesiredRole, role: Role, snapshot: Snapshot, *, has_left: bool) -> Iterator[SetPassword]:
     """Yield the removal of the password of a role that is not declared as a login.
 
     A password is removed if the manifest disables the login, or if a fingerprint shows that this collection set it.
-    Any other password is only reported.
+    Any other password is only reported. If a user ``has_left`` its directory, the manifest has not disabled it.
     """
     if declared.attributes.get("login") is True or keeps_omitted(declared, role.oid):
         return
@@ -72,7 +94,7 @@ def _plan_removal(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iter
         yield SetPassword(role.ref, declared.source, clear=True)
     elif role.oid in snapshot.running_as:
         return  # The role keeps LOGIN, so there is nothing to report.
-    elif role.login and declared.login_disabled:
+    elif role.login and declared.login_disabled and not has_left:
         # Even if no password is stored: a reviewer who cannot read pg_authid must get the same plan as a superuser.
         yield SetPassword(role.ref, declared.source, clear=True)
     elif _may_have_password(role, snapshot):

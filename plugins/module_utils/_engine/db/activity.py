@@ -20,6 +20,7 @@ _PHASES = {
     "explain": "tracing privileges to their sources",
     "guard": "validating the plan",
     "scripts": "composing the SQL scripts",
+    "lock_budget": "waiting for the task's other databases to release their locks",
     "apply": "applying the plan",
     "verify": "verifying the plan",
     "commit": "committing",

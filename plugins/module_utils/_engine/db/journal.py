@@ -13,6 +13,7 @@ from ..common.findings import Finding
 from ..common.redaction import Redactor
 from ..model.scripts import Script, UndoLog
 from .activity import Activity
+from .capacity import LockBudget
 from .signals import Signals
 
 
@@ -28,6 +29,7 @@ class Journal:
         undo_log: As above.
         activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
+        lock_budget: Limits the locks that the task's plans hold at the same time.
         findings: The findings so far, except for those of a failure.
         terminated_roles: The OIDs of the roles that have had a session terminated.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
@@ -38,14 +40,16 @@ class Journal:
         self.undo_log = undo_log
         self.activity = Activity()
         self.signals = Signals()
+        self.lock_budget = LockBudget()
         self.findings: list[Finding] = []
         self.terminated_roles: set[int] = set()
         self.scripts: list[Script] = []
 
     def fork(self) -> Journal:
-        """Return an empty journal for another thread, which has the same secrets and signals."""
+        """Return an empty journal for another thread, which has the same secrets, signals and lock budget."""
         forked = Journal(self.redactor, self.undo_log)
         forked.signals = self.signals.fork()
+        forked.lock_budget = self.lock_budget
         return forked
 
     def merge(self, forked: Journal) -> None:

@@ -56,6 +56,11 @@ class LockTable(NamedTuple):
         return self.per_transaction * self.transactions
 
     @property
+    def budget(self) -> int:
+        """The number of locks that a task can hold while it leaves half of the table to other sessions."""
+        return self.locks // 2
+
+    @property
     def capacity(self) -> int:
         """The number of locks available to a plan. A table that can grow may hold more."""
         if self.processes is None:

@@ -21,7 +21,7 @@ from ..common.grouping import select
 from ..db.blockers import terminate_catalog_lockers
 from ..db.database import Database
 from ..db.queries import read
-from ..expiry.due import DueRecord, get_holder, group_by_holders
+from ..expiry.due import DueRecord, get_holder, group_by_holders, split_by_object
 from ..expiry.isolation import read_busy_relations, split_failed_batch
 from ..model.inheritance import TableName
 from ..model.options import EXPIRY_MODE, Options, PolicyOptions
@@ -75,29 +75,37 @@ class ExpiryPass:
         queue = deque([list(due)])
         remaining: list[DueRecord] = []
         while queue:
-            batch = queue.popleft()
-            failure = self._attempt(hurried, store, _revoking(batch), options)
-            if failure is None:
-                continue
-            if failure.code == "lock_timeout":
-                reason = "it locked a system catalog while its own expired or temporary access was being revoked"
-                terminate_catalog_lockers(hurried, set(map(get_holder, due)), reason)
-            with db.read_only():
-                parts = split_failed_batch(batch, failure, read_busy_relations(db.connection))
-            if parts and time.monotonic() < deadline:
-                queue.extend(parts)
-            else:
-                remaining += batch
+            for batch, failure in self._revoke_in_parts(hurried, store, queue.popleft(), options):
+                if failure.code == "lock_timeout":
+                    reason = "it locked a system catalog while its own expired or temporary access was being revoked"
+                    terminate_catalog_lockers(hurried, set(map(get_holder, due)), reason)
+                with db.read_only():
+                    parts = split_failed_batch(batch, failure, read_busy_relations(db.connection))
+                if parts and time.monotonic() < deadline:
+                    queue.extend(parts)
+                else:
+                    remaining += batch
 
-        for batch in group_by_holders(remaining):
-            failure = self._attempt(patient, store, _revoking(batch), options)
-            if failure is None:
-                continue
-            self.problems += failure.as_problems()
-            roles = [record.id for record in select(batch, Expiry) if record.subject.kind == ROLE]
-            if roles:
-                self._attempt(hurried, store, DisableExpiredLogins(roles), options)
-            self._revoke_on_parents(hurried, store, select(batch, Expiry), options)
+        for records in group_by_holders(remaining):
+            for batch, failure in self._revoke_in_parts(patient, store, records, options):
+                self.problems += failure.as_problems()
+                roles = [record.id for record in select(batch, Expiry) if record.subject.kind == ROLE]
+                if roles:
+                    self._attempt(hurried, store, DisableExpiredLogins(roles), options)
+                self._revoke_on_parents(hurried, store, select(batch, Expiry), options)
+
+    def _revoke_in_parts(
+        self, db: Database, store: Store, batch: Sequence[DueRecord], options: Options
+    ) -> list[tuple[Sequence[DueRecord], Failure]]:
+        """Try each record once, in transactions that fit in the lock budget, and return those that failed."""
+        halves = split_by_object(batch)
+        goal = RevokeRecorded([record.id for record in batch], is_divisible=bool(halves))
+        failure = self._attempt(db, store, goal, options)
+        if failure is None:
+            return []
+        if failure.code == "too_many_locks" and halves:
+            return [failed for half in halves for failed in self._revoke_in_parts(db, store, half, options)]
+        return [(batch, failure)]
 
     def _revoke_on_parents(self, db: Database, store: Store, records: Sequence[Expiry], options: Options) -> None:
         """Try tables without their children, so that a locked or foreign-owned child does not prolong access."""
@@ -127,7 +135,3 @@ class ExpiryPass:
         self.outcomes.append(outcome)
         self.problems += outcome.unrevoked
         return None
-
-
-def _revoking(records: Sequence[DueRecord]) -> Goal:
-    return RevokeRecorded([record.id for record in records])

@@ -9,7 +9,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import ExitStack
 
+from ..common.failure import Failure
 from ..db.database import Database
 from ..db.send import run_plan
 from ..db.transaction import Transaction
@@ -53,7 +55,8 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     progress.activity.expect_statements(0)
     db.journal.signals.resume()
 
-    with db.transaction(read_only=not options.mode.writes) as transaction:
+    # The reservation ends last, because the server keeps the locks until the transaction has ended.
+    with ExitStack() as reservation, db.transaction(read_only=not options.mode.writes) as transaction:
         assumed = _establish_starting_point(db, transaction, goal, options, progress)
         inspection = inspect_database(db, store, goal, assumed, options, progress)
         proposal = plan_changes(db, store, goal, inspection, options, progress)
@@ -65,11 +68,17 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
 
         goal.observe(db, proposal, assessment.access, progress)
         outcome = compose_outcome(db, proposal, assessment, options, progress)
+        locks = sum(each.total for each in outcome.locks.values())
+        budget = outcome.server.lock_table.budget
+        if goal.is_divisible and locks > budget:
+            raise Failure("too_many_locks", f"the plan takes about {locks} locks, and has to be divided")
         outcome = validate_plan(db, goal, proposal, assessment, outcome, options, progress)
         record_scripts(db, proposal, outcome, options, progress)
         if not options.mode.writes or outcome.verdict.blocking or not outcome.changed:
             return outcome
 
+        progress.start("lock_budget")
+        reservation.enter_context(db.journal.lock_budget.reserve(locks, budget, db.journal.signals))
         with saving_undo_script(db, proposal, outcome, options):
             outcome = apply_plan(db, proposal, outcome, progress)
             outcome = verify_plan(db, goal, proposal, assessment, outcome, progress)

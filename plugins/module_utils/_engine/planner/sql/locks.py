@@ -184,7 +184,7 @@ def _count_dependent_locks(role: int, role_dependencies: RoleDependencies, datab
 
 def is_harmless(locks: Locks, table: LockTable) -> bool:
     """Return whether a transaction leaves at least half of the lock table to other sessions."""
-    return 2 * locks.total <= table.locks
+    return locks.total <= table.budget
 
 
 def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Finding]:

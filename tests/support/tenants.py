@@ -8,12 +8,22 @@ from __future__ import annotations
 
 from typing import Any
 
+from psycopg import Connection
+
 from tests.support.harness import Database, Result
 from tests.support.summaries import grant
 
 READER: dict[str, Any] = {"roles": [{"name": "readers"}, {"name": "app", "login": True, "member_of": "readers"}]}
 TENANT: dict[str, Any] = {"schemas": [{"name": "s"}], "grants": [grant("readers", "SELECT", "s", "t")]}
 CAN_READ = "SELECT has_table_privilege(to_regrole('app'), 's.t', 'SELECT')"
+STALLED = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+
+_STALL = """
+CREATE FUNCTION public.stall() RETURNS event_trigger LANGUAGE plpgsql AS
+    $$ BEGIN WHILE {condition} AND NOT pg_try_advisory_xact_lock(1) LOOP PERFORM pg_sleep(0.02); END LOOP; END $$;
+CREATE EVENT TRIGGER stall ON ddl_command_start WHEN TAG IN ('REVOKE') EXECUTE FUNCTION public.stall();
+SELECT pg_advisory_lock(1)
+"""
 
 
 class Tenants:
@@ -35,6 +45,18 @@ class Tenants:
     def execute(self, name: str, statements: str) -> None:
         with self.db.connect(self._owner, dbname=name) as connection:
             connection.execute(statements)
+
+    def stall(self, name: str, condition: str = "true") -> Connection:
+        """Return a session until whose end no REVOKE begins in a database, if the condition holds for it."""
+        session = self.db.connect(dbname=name)
+        session.execute(_STALL.format(condition=condition))
+        return session
+
+    def start_migration(self, name: str) -> Connection:
+        """Return a session that locks the table. A REVOKE that would wait for more than a second never times out."""
+        session = self.stall(name, "current_setting('lock_timeout')::interval > '1 s'")
+        session.execute("BEGIN; ALTER TABLE s.t ADD note text")
+        return session
 
     def select(self, query: str) -> list[str]:
         """Return the databases in which a query returns true."""

@@ -238,7 +238,7 @@ def test_revokes_in_an_unlisted_login_db_are_reported_under_its_name(
     assert result["cluster"]["sql"] == [] and "Databases t_a, t_b, t_c:" in result["summary"], result
 
 
-@pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (12, 4)])
+@pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (22, 4)])
 def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, limit: int, expected: int) -> None:
     for name in "defg":
         tenants.add(f"t_{name}")

@@ -24,9 +24,9 @@ from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 from tests.support.new_service import NewService
-from tests.support.state_store import pass_expiries
+from tests.support.state_store import EXPIRED_ONLY, AdminLogin, pass_expiries
 from tests.support.summaries import grant
-from tests.support.tenants import CAN_READ, READER, Tenants
+from tests.support.tenants import CAN_READ, READER, STALLED, Tenants
 from tests.support.traffic import record_traffic
 
 KEY = {"fingerprint_key": "the key of the poolers' tests"}
@@ -301,6 +301,45 @@ def test_expiry_job_needs_only_two_connections_of_a_pooler(db: Database, pooled:
         console.execute("SET max_user_connections = 2")
         console.execute("SET query_wait_timeout = 20")
     result = db.reconcile(None, reconciliation_mode="expired_only", login_db="postgres", **pooler.options)
+    assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"login_db": "postgres"},
+        pytest.param({"login_db": "t_a"}, marks=pytest.mark.slow(ci=False)),
+        pytest.param({"login_db": "postgres", "databases": {"t_*": {}}}, marks=pytest.mark.slow(ci=False)),
+    ],
+    ids=["recorded", "login_db is full", "with databases"],
+)
+def test_full_pool_is_waited_for_only_once(db: Database, admin_login: AdminLogin, pooled: Pooled, options: Any) -> None:
+    tenants = Tenants(db, admin_login())
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until="2099-01-01")]}})
+    pass_expiries(db)
+    pooler = pooled(2, "adm")
+    login = tenants.admin.get("login_user", "postgres")
+    with pooler.connect("t_a", login) as first, pooler.connect("t_a", login) as second:
+        first.execute("BEGIN")
+        second.execute("BEGIN")
+        with pooler.connect("pgbouncer") as console:
+            console.execute("SET query_wait_timeout = 3")
+        result = db.reconcile(None, **EXPIRED_ONLY, **{**tenants.admin, **pooler.options, **options})
+    assert result.failed and 'database "t_a"' in result.msg and tenants.select(CAN_READ) == ["t_a"], result
+    assert pooler.log.count("pooler error: query_wait_timeout") == 1
+
+
+@pytest.mark.slow(ci=False)
+def test_locked_login_db_delays_no_other_revoke_behind_a_pooler(db: Database, pooled: Pooled) -> None:
+    tenants = Tenants(db, {})
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until="2099-01-01")]}})
+    pass_expiries(db)
+    migration = tenants.start_migration("t_a")
+    run = db.start_reconcile(None, **EXPIRED_ONLY, login_db="t_a", **pooled(2).options)
+    run.wait_for(db, STALLED, seconds=60)
+    assert tenants.select(CAN_READ) == ["t_a"]
+    migration.close()
+    result = run.result()
     assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
 
 

@@ -80,10 +80,11 @@ SELECT current_setting('server_version'),
        END
 """
 
-# Background processes are counted too, which errs on the safe side. reserved_connections is new in PostgreSQL 16.
+# Any login can see a process's database, but not its type. Workers that have a database count too, which errs on the
+# safe side. reserved_connections is new in PostgreSQL 16.
 _FREE_SLOTS = """(
     SELECT least(current_setting('max_connections')::int4 - current_setting('superuser_reserved_connections')::int4
-                 - coalesce(current_setting('reserved_connections', true)::int4, 0) - count(*),
+                 - coalesce(current_setting('reserved_connections', true)::int4, 0) - count(datid),
                  (SELECT nullif(rolconnlimit, -1) FROM pg_roles WHERE rolname = session_user AND NOT rolsuper)
                  - count(*) FILTER (WHERE usename = session_user))
     FROM pg_stat_activity

@@ -36,6 +36,8 @@ class Cause(Enum):
     REJECTED = auto()
     #: The login has failed in another way, for example at a connection limit, so a later one may succeed.
     UNREACHABLE = auto()
+    #: The login has had no response, or a pooler had no server connection in time. Another wait would be as long.
+    TIMED_OUT = auto()
     MISSING_DATABASE = auto()
     #: An open connection has ended.
     LOST = auto()
@@ -127,7 +129,7 @@ class Failure(Exception):
     @property
     def may_reconnect(self) -> bool:
         """Whether a new connection may succeed where this one has failed."""
-        return self.cause in (Cause.UNREACHABLE, Cause.LOST)
+        return self.cause in (Cause.UNREACHABLE, Cause.TIMED_OUT, Cause.LOST)
 
     def _copy(self, **changes: Any) -> Failure:
         attributes = {**vars(self), **changes}

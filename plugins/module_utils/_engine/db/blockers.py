@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from ..common.failure import Failure
 from ..common.privileges import STORE_SCHEMA
+from .capacity import Slots
 from .database import Database
 from .queries import fetch
 from .sessions import SESSION_DESCRIPTION, Session, terminate_sessions
@@ -95,7 +96,7 @@ class Blocker(NamedTuple):
 
 @contextmanager
 def watch_blockers(
-    db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None]
+    db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None], slots: Slots
 ) -> Iterator[None]:
     """Watch a session's lock waits while the block runs, and name the blockers if it fails with ``lock_timeout``.
 
@@ -103,8 +104,9 @@ def watch_blockers(
         db: The watched connection.
         get_process: Returns ``Transaction.process`` for that connection, without using it.
         find_reason: Returns why a blocker may be terminated, or None if it must not be.
+        slots: Where the second connection has to find room.
     """
-    watcher = _Watcher(db, get_process, find_reason)
+    watcher = _Watcher(db, get_process, find_reason, slots)
     watcher.start()
     try:
         yield
@@ -134,7 +136,7 @@ def terminate_catalog_lockers(db: Database, roles: Container[str | None], reason
 
 class _Watcher(threading.Thread):
     def __init__(
-        self, db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None]
+        self, db: Database, get_process: Callable[[], int], find_reason: Callable[[Blocker], str | None], slots: Slots
     ) -> None:
         super().__init__(daemon=True)
         self.blockers: list[Blocker] = []
@@ -143,6 +145,7 @@ class _Watcher(threading.Thread):
         self._database_name = db.connection.info.dbname
         self._get_process = get_process
         self._find_reason = find_reason
+        self._slots = slots
         self._finished = threading.Event()
         self._terminating = threading.Lock()
 
@@ -152,14 +155,18 @@ class _Watcher(threading.Thread):
             self._finished.set()
 
     def run(self) -> None:
-        interval = self._db.settings.blocker_poll
         # Most statements finish before a second connection is worth opening.
-        if self._finished.wait(2 * interval):
+        if self._finished.wait(2 * self._db.settings.blocker_poll):
             return
+        with self._slots.observing(self._finished.is_set):
+            if not self._finished.is_set():
+                self._watch()
+
+    def _watch(self) -> None:
         # Without a second connection, the statement simply times out.
         with suppress(Failure), self._db.connect_to(self._database_name) as observer:
             previous: set[int] = set()
-            while not self._finished.wait(interval):
+            while not self._finished.wait(self._db.settings.blocker_poll):
                 with observer.read_only():
                     previous = self._poll(observer, previous)
 

@@ -8,8 +8,9 @@
 
 from __future__ import annotations
 
+import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from .signals import Signals
@@ -42,4 +43,55 @@ class LockBudget:
         finally:
             with self._released:
                 self._held -= locks
+                self._released.notify_all()
+
+
+class Slots:
+    """The connections of visits, and of the observers that some of them need for a while. No limit is the default.
+
+    Args:
+        visits: How many visits may run at a time.
+        total: How many connections they and their observers may have, which must be at least two.
+    """
+
+    def __init__(self, visits: int = sys.maxsize, total: int = sys.maxsize) -> None:
+        self._max_visits = visits
+        self._total = total
+        self._visits = 0
+        self._observers = 0
+        self._released = threading.Condition()
+
+    def begin_visit(self, seconds: float, *, needs_observer: bool) -> bool:
+        """Return whether a visit has got a slot within this time. It leaves one for an observer, or one for each."""
+        limit = self._total // 2 if needs_observer else self._total - 1
+
+        def has_room() -> bool:
+            return not self._visits or (self._visits < self._max_visits and self._visits + self._observers < limit)
+
+        with self._released:
+            if not self._released.wait_for(has_room, seconds):
+                return False
+            self._visits += 1
+            return True
+
+    def end_visit(self, *, was_refused: bool) -> None:
+        """Release a visit's slot. After a refused login, one visit fewer runs at a time, but always at least one."""
+        with self._released:
+            self._visits -= 1
+            if was_refused:
+                self._max_visits -= 1
+            self._released.notify_all()
+
+    @contextmanager
+    def observing(self, is_unneeded: Callable[[], bool]) -> Iterator[None]:
+        """Run the block with an observer's slot. The wait for one also ends once ``is_unneeded`` returns true."""
+        with self._released:
+            while self._visits + self._observers >= self._total and not is_unneeded():
+                self._released.wait(_POLL_INTERVAL)
+            self._observers += 1
+        try:
+            yield
+        finally:
+            with self._released:
+                self._observers -= 1
                 self._released.notify_all()

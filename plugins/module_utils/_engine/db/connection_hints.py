@@ -20,6 +20,8 @@ NO_PRIMARY = re.compile("server is in hot standby mode|session is read-only")
 #: How libpq quotes an error from the server, whose severity can be in another language.
 _SERVER_ERROR = r" failed: \w+: "
 
+_NO_RESPONSE = "timeout|timed out|No route to host|unreachable"
+
 _REJECTED = "The server rejected this login. Check login_user and login_db, and read the server's log"
 
 #: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
@@ -94,7 +96,7 @@ _HINTS: Sequence[tuple[str, str]] = (
         " replica, set target_session_attrs: any in connect_params",
     ),
     (
-        r"timeout|timed out|No route to host|unreachable",
+        _NO_RESPONSE,
         "Check login_host, login_port and any firewalls in between",
     ),
     (
@@ -148,6 +150,8 @@ def classify(message: str) -> tuple[str, Cause]:
     pattern = next((pattern for pattern, _hint in _HINTS if re.search(pattern, message)), "")
     code = "connection_failed"
     cause = Cause.MISSING_DATABASE if "no such database" in pattern else Cause.UNREACHABLE
+    if pattern == _NO_RESPONSE:
+        cause = Cause.TIMED_OUT
     if any(word in pattern for word in _REFUSED):
         code = "authentication_failed"
         cause = Cause.REJECTED

@@ -13,7 +13,7 @@ from ..common.findings import Finding
 from ..common.redaction import Redactor
 from ..model.scripts import Script, UndoLog
 from .activity import Activity
-from .capacity import LockBudget
+from .capacity import LockBudget, Slots
 from .signals import Signals
 
 
@@ -30,6 +30,7 @@ class Journal:
         activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
         lock_budget: Limits the locks that the task's plans hold at the same time.
+        slots: Limits the observers, if this is the journal of a visit.
         findings: The findings so far, except for those of a failure.
         terminated_roles: The OIDs of the roles that have had a session terminated.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
@@ -41,6 +42,7 @@ class Journal:
         self.activity = Activity()
         self.signals = Signals()
         self.lock_budget = LockBudget()
+        self.slots = Slots()
         self.findings: list[Finding] = []
         self.terminated_roles: set[int] = set()
         self.scripts: list[Script] = []

@@ -44,6 +44,9 @@ _NO_EFFECT = {"01006", "01007"}
 
 _DIVISION_BY_ZERO = "22012"
 
+#: How PgBouncer disconnects a client for which its pool has had no room.
+_POOL_TIMEOUT = "query_wait_timeout"
+
 _REVOKES_MEMBERSHIP = re.compile(r'REVOKE (?:(?:ADMIN|INHERIT|SET) OPTION FOR )?"')
 
 #: The hint for a login that cannot even read the catalogs.
@@ -238,6 +241,18 @@ def _find_manifest_hint(exc: psycopg.Error, message: str) -> str | None:
     return None
 
 
+def _describe_disconnection(exc: psycopg.Error, plan: list[str] | None) -> Failure:
+    # If the server or a pooler terminated the session, its last message says why.
+    last_message = exc.diag.message_primary
+    if last_message == _POOL_TIMEOUT:
+        message = f"timed out waiting for a server connection from the pooler ({last_message})"
+        hint = "Run the task again when the pool is less busy, or give the admin login a larger pool."
+        return Failure("connection_failed", message, cause=Cause.TIMED_OUT, sqlstate=exc.sqlstate, hint=hint)
+    reason = f" ({last_message})" if last_message else ""
+    message = f"the connection to the server was lost{reason}, and its transaction was rolled back"
+    return Failure("connection_failed", message, cause=Cause.LOST, sqlstate=exc.sqlstate, plan=plan)
+
+
 def failure_from_error(
     exc: psycopg.Error,
     connection: Connection,
@@ -253,12 +268,7 @@ def failure_from_error(
         plan: All statements of the plan, if the statement belongs to one.
     """
     if exc.sqlstate is None or connection.closed:
-        # If the server terminated the session, its last message says why.
-        reason = ""
-        if exc.diag.message_primary:
-            reason = f" ({exc.diag.message_primary})"
-        message = f"the connection to the server was lost{reason}, and its transaction was rolled back"
-        return Failure("connection_failed", message, cause=Cause.LOST, sqlstate=exc.sqlstate, plan=plan)
+        return _describe_disconnection(exc, plan)
     code = _CODES.get(exc.sqlstate, "server_error")
     message = exc.diag.message_primary or "the server rejected a statement"
     # An error that a DO block re-raises has empty strings for its missing fields.

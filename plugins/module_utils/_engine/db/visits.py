@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import threading
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -18,16 +17,17 @@ from functools import partial
 from typing import Any, Generic, TypeVar
 
 from ..common.driver import Connection
-from ..common.failure import Failure
+from ..common.failure import Cause, Failure
 from .background import Background
 from .batch import get_channel
+from .capacity import Slots
 from .database import Database
 from .errors import errors_as_failures
 from .journal import Journal
 from .signals import Interrupted
 
-#: How many databases a task visits at a time, depending on the free connection slots.
-MIN_VISITS, MAX_VISITS = 4, 24
+#: The most databases that a task visits at a time, directly and behind a pooler.
+_MAX_VISITS, _MAX_POOLED_VISITS = 24, 4
 
 #: The seconds after which the server has released the slot of a closed connection.
 _SLOT_DELAY = 0.5
@@ -51,10 +51,13 @@ class Visit(Generic[_Value]):
         connect: Connects to the database with a journal.
         function: Its ``Database`` is closed afterward, and has the visit's journal.
         writes: Whether the function commits. It must not resume signals after its commit.
+        first_attempt: Called instead of the function, for which it can ask by returning None. That then gets a new
+            connection, once all other visits have begun.
 
     Attributes:
         journal: The findings and scripts of the call.
         result: The value or failure. It is None if the visit has not taken place, or a signal has rolled it back.
+        is_postponed: Whether the first attempt has asked for the function.
     """
 
     def __init__(
@@ -64,9 +67,12 @@ class Visit(Generic[_Value]):
         function: Callable[[Database], _Value],
         *,
         writes: bool = False,
+        first_attempt: Callable[[Database], _Value | None] | None = None,
     ) -> None:
         self.journal = journal.fork()
         self.result: _Value | Failure | None = None
+        self.is_postponed = False
+        self._first_attempt = first_attempt
         self._connect = connect
         self._function = function
         self._writes = writes
@@ -74,16 +80,26 @@ class Visit(Generic[_Value]):
         self._canceler: Any = None
 
     @property
-    def lacks_connection(self) -> bool:
-        """Whether it has failed in a way that a connection limit can cause, which libpq does not reveal."""
+    def has_no_connection(self) -> bool:
+        """Whether it has failed for want of a connection, and could safely be repeated."""
         # A writing session may have been terminated on purpose.
         return isinstance(self.result, Failure) and self.result.may_reconnect and not (self._writes and self._has_begun)
+
+    @property
+    def has_timed_out(self) -> bool:
+        """Whether its login or its wait in a pooler has timed out."""
+        return isinstance(self.result, Failure) and self.result.cause is Cause.TIMED_OUT
+
+    @property
+    def was_refused(self) -> bool:
+        """Whether it has failed in a way that a connection limit can cause, which libpq does not reveal."""
+        return self.has_no_connection and not self.has_timed_out
 
     @property
     def may_succeed_alone(self) -> bool:
         """Whether the others can have made it fail. Verifying the work of event triggers takes a second connection."""
         is_unverified = isinstance(self.result, Failure) and self.result.code == "not_converged"
-        return self.result is None or self.lacks_connection or is_unverified
+        return self.was_refused or is_unverified
 
     @property
     def is_connected(self) -> bool:
@@ -93,18 +109,23 @@ class Visit(Generic[_Value]):
     def perform(self, on_finished: Callable[[], None]) -> None:
         """Connect, set ``result``, call ``on_finished`` once, and disconnect."""
         self.result = None
+        self._has_begun = False
+        attempt = self._function if self.is_postponed or self._first_attempt is None else self._first_attempt
+        is_finished = False
         try:
             with errors_as_failures(), self._connect(self.journal) as db:
                 self._canceler = db.connection.pgconn.get_cancel()
                 try:
                     self.journal.signals.resume()
-                    self.result = self._function(db)
+                    self.result = attempt(db)
                 finally:
                     self._has_begun = db.has_begun
                     self._canceler = None
+                self.is_postponed |= self.result is None
+                is_finished = True
                 on_finished()
         except Failure as failure:
-            if self.result is None:
+            if not is_finished:
                 self.result = None if self._is_interruption(failure) else failure
                 on_finished()
 
@@ -120,14 +141,16 @@ class Visit(Generic[_Value]):
             Background(canceler.cancel)
 
 
-def count_slots(leader: Database) -> int:
-    """Return how many visits may run at a time.
+def make_slots(leader: Database) -> Slots:
+    """Return a quarter of the free connection slots, but at least those for one visit and its observer.
 
-    Beyond the minimum, they take a quarter of the free slots. Each can briefly need a second one, and applications must
-    find the rest. A pooler has limits of its own, which the server does not know.
+    A pooler has limits of its own, which the server does not know.
     """
     channel = get_channel(leader.connection)
-    return MIN_VISITS if channel.is_pooled else min(max(channel.free_slots // 4, MIN_VISITS), MAX_VISITS)
+    if channel.is_pooled:
+        return Slots(_MAX_POOLED_VISITS)
+    total = max(channel.free_slots // 4, 2)
+    return Slots(min(total - 1, _MAX_VISITS), total)
 
 
 def read_in_each(
@@ -165,7 +188,7 @@ def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_V
     """
     journal = leader.journal
     try:
-        run_visits(journal, leader, visits, count_slots(leader))
+        run_visits(journal, leader, visits, make_slots(leader))
     finally:
         journal.signals.resume()
     for visit in visits:
@@ -173,7 +196,7 @@ def read_databases(leader: Database, visits: Sequence[Visit[_Value]]) -> list[_V
     return [visit.result for visit in visits if visit.result is not None]
 
 
-def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]], slots: int) -> None:
+def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]], slots: Slots) -> None:
     """Perform the visits, of which a connection limit only lowers the number that run at a time.
 
     Signals are deferred from here on, until the caller resumes them. After one has arrived, no further commit begins,
@@ -183,7 +206,7 @@ def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]],
         journal: The task's journal.
         leader: The connection of the cluster part, used to check whether the server is still reachable.
         visits: The visits, which start in this order.
-        slots: How many may run at a time.
+        slots: Their connections.
 
     Raises:
         Failure: The server is no longer reachable. At least one visit has failed because of that.
@@ -191,50 +214,73 @@ def run_visits(journal: Journal, leader: Database, visits: Sequence[Visit[Any]],
     with suppress(Interrupted):
         journal.signals.defer()
     positions = {visit: f"{number} of {len(visits)}" for number, visit in enumerate(visits, 1)}
-    run = partial(_run_in_threads, journal, positions, slots)
+    run = partial(_run_in_threads, journal, leader, positions, slots)
     run(visits)
     for visit in visits:
-        if journal.signals.failure is None and visit.may_succeed_alone:
+        if visit.may_succeed_alone:
             run([visit])
-        if journal.signals.failure is None and visit.lacks_connection:
-            time.sleep(_SLOT_DELAY)
+    if refused := [visit for visit in visits if visit.was_refused]:
+        time.sleep(_SLOT_DELAY)
+        for visit in refused:
             run([visit])
-        if journal.signals.failure is None and visit.lacks_connection:
-            # If the server is gone, each database would wait for its own timeouts.
-            time.sleep(_SLOT_DELAY)
-            login = Background(leader.reconnect)
-            while journal.signals.failure is None and not login.wait(_POLL_INTERVAL):
-                pass
-            if login.wait(0):
-                login.result().close()
-    journal.activity.follow(None, "")
+    if any(visit.was_refused for visit in visits):
+        time.sleep(_SLOT_DELAY)
+        if failure := _try_login(journal, leader):
+            raise failure
 
 
 def _run_in_threads(
-    journal: Journal, positions: Mapping[Visit[Any], str], count: int, visits: Sequence[Visit[Any]]
+    journal: Journal, leader: Database, positions: Mapping[Visit[Any], str], slots: Slots, visits: Sequence[Visit[Any]]
 ) -> None:
-    """Perform visits until none is left, a signal arrives, or each slot has failed to connect."""
-    slots = threading.Semaphore(count)
+    """Perform visits until none is left or a signal arrives. One that is postponed goes to the end of the queue.
+
+    Raises:
+        Failure: The server no longer responds. No visit is running by then.
+    """
     waiting = deque(visits)
     running: dict[Visit[Any], Background[None]] = {}
+    no_response = None
 
     def release_slot(visit: Visit[Any]) -> None:
         # The next login overlaps the wait for this session to end.
-        if not visit.lacks_connection:
-            slots.release()
+        slots.end_visit(was_refused=visit.was_refused)
 
-    while journal.signals.failure is None:
-        if waiting and slots.acquire(timeout=_POLL_INTERVAL if running else 0):
+    while (waiting or running) and journal.signals.failure is None:
+        if waiting and slots.begin_visit(_POLL_INTERVAL, needs_observer=waiting[0].is_postponed):
             visit = waiting.popleft()
+            visit.journal.slots = slots
             running[visit] = Background(partial(visit.perform, partial(release_slot, visit)))
-        elif not running:
-            return
         oldest, thread = next(iter(running.items()))
         journal.activity.follow(oldest.journal.activity, positions[oldest])
         thread.wait(0 if waiting else _POLL_INTERVAL)
-        running = {visit: thread for visit, thread in running.items() if not thread.wait(0)}
+
+        finished = [visit for visit, thread in running.items() if thread.wait(0)]
+        running = {visit: thread for visit, thread in running.items() if visit not in finished}
+        waiting += [visit for visit in finished if visit.is_postponed and visit.result is None]
+        if no_response is None and any(visit.has_timed_out for visit in finished):
+            # If the server is gone, each database would wait for its own timeout.
+            failure = _try_login(journal, leader)
+            no_response = failure if failure is not None and failure.cause is Cause.TIMED_OUT else None
+        if no_response is not None:
+            waiting.clear()
 
     _stop(running)
+    journal.activity.follow(None, "")
+    if no_response is not None:
+        raise no_response
+
+
+def _try_login(journal: Journal, leader: Database) -> Failure | None:
+    """Return why the leader's database accepts no further connection, unless a signal arrives first."""
+    login = Background(lambda: leader.reconnect().close())
+    while journal.signals.failure is None:
+        if login.wait(_POLL_INTERVAL):
+            try:
+                login.result()
+            except Failure as failure:
+                return failure
+            break
+    return None
 
 
 def _stop(running: Mapping[Visit[Any], Background[None]]) -> None:

@@ -57,6 +57,15 @@ class ExpiryPass:
         self.outcomes: list[Outcome] = []
         self.problems: list[Finding] = []
 
+    def revoke_briefly(self, db: Database, store: Store, due: Sequence[DueRecord], options: Options) -> bool:
+        """Try each record once, with a short wait for locks. Return False if any remain, which adds no problem.
+
+        Raises:
+            Failure: As for ``revoke``.
+        """
+        hurried = db.with_settings(lock_wait=_SHORT_LOCK_WAIT)
+        return not due or not self._revoke_in_parts(hurried, store, due, without_approval(options, EXPIRY_MODE))
+
     def revoke(self, db: Database, store: Store, due: Sequence[DueRecord], options: Options) -> None:
         """Revoke the access behind the records, in one transaction if possible.
 

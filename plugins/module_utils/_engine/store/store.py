@@ -26,6 +26,7 @@ from ..common.privileges import STORE_SCHEMA
 from ..db.background import Background
 from ..db.batch import close, get_channel
 from ..db.blockers import Blocker, watch_blockers
+from ..db.capacity import Slots
 from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
@@ -377,13 +378,16 @@ class Store:
                     self.close()
                     db.journal.signals.check()
                     unreachable = self._describe_unreachable(failure)
+                    if failure.cause is Cause.TIMED_OUT:
+                        break
             raise unreachable
 
     @contextmanager
     def _check(
         self, db: Database, transaction: Transaction, *, writing: bool, defers_version: bool
     ) -> Iterator[StoreStatus]:
-        watching = watch_blockers(db, lambda: transaction.process, self._find_termination_reason)
+        # All visits depend on the store, so its observer does not compete with theirs.
+        watching = watch_blockers(db, lambda: transaction.process, self._find_termination_reason, Slots())
         with watching, rolled_back_on_exit(db.connection, read_only=not writing):
             cluster = self._identity.system_identifier
             status = check_store(

@@ -49,7 +49,8 @@ def run_watched(
     exclusive = [change for change in changes if change.database == database and change.locks_exclusively]
     if exclusive:
         db = db.with_settings(blocker_poll=BLOCKER_POLL)
-    with watch_blockers(db, lambda: snapshot.server.process, lambda blocker: reasons.get(blocker.role_oid)):
+    process = snapshot.server.process
+    with watch_blockers(db, lambda: process, lambda blocker: reasons.get(blocker.role_oid), db.journal.slots):
         if exclusive:
             run_with_exclusive_locks(db, _list_relations(exclusive, snapshot), run, terminates=bool(reasons))
         else:

@@ -170,7 +170,8 @@ def _query_catalogs(connection: Connection, predicted: Snapshot) -> Reader[Snaps
 
 def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[tuple[str, CatalogFact]]:
     """Return what other sessions have changed. A second connection sees their changes, but not ours."""
-    with suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
+    slot = db.journal.slots.observing(lambda: db.journal.signals.failure is not None)
+    with slot, suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
         committed = read(observer.connection, _query_catalogs(observer.connection, predicted))
         return _identify(compare_snapshots(before, committed))
     return set()

@@ -9,3 +9,4 @@ bugfixes:
   - >-
     Every database gets a brief first attempt to revoke its expired privileges before a locked one is retried, and a login or a wait in PgBouncer
     that has timed out is not repeated.
+  - The hint for a database that cannot be created through a pooler or a proxy, such as Neon's, first suggests running ``CREATE DATABASE`` by hand.

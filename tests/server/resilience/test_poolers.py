@@ -347,6 +347,7 @@ def test_database_is_not_created_through_a_pooler(db: Database, pooled: Pooled) 
     service = NewService(db, {})
     result = service.run(**pooled(5).options)
     assert (result.error_code, service.owner) == ("unsafe_plan", None) and "pooler" in result.msg
+    assert "Run CREATE DATABASE yourself" in result.text
     # A pooled connection to the template would block this.
     service.converge()
 

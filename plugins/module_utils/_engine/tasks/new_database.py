@@ -42,7 +42,9 @@ def check_new_database(db: Database, name: str, listed: Mapping[str, ListedDatab
             f"cannot create a database through a connection pooler, which would stay connected to {TEMPLATE} and"
             " block every CREATE DATABASE"
         )
-        raise Failure("not_supported", message, hint="Connect directly to the server, or create the database first.")
+        # Neon's direct endpoint is a proxy too, so not every server can be reached without one.
+        hint = "Run CREATE DATABASE yourself, or connect without a pooler or proxy if the server allows that."
+        raise Failure("not_supported", message, hint=hint)
     return template._replace(name=name)
 
 

@@ -112,7 +112,8 @@ class ExpiryPass:
         failure = self._attempt(db, store, goal, options)
         if failure is None:
             return []
-        if failure.code == "too_many_locks" and halves:
+        # If the server has run out of locks, other sessions have taken them, and no size may be small enough.
+        if failure.code == "too_many_locks" and failure.sqlstate is None and halves:
             return [failed for half in halves for failed in self._revoke_in_parts(db, store, half, options)]
         return [(batch, failure)]
 

@@ -90,7 +90,9 @@ class Database:
         Raises:
             Failure: The connection failed.
         """
-        return self._connect(server=self._server_address)
+        db = self._connect(server=self._server_address)
+        get_channel(db.connection).free_slots = get_channel(self.connection).free_slots
+        return db
 
     def follow_failover(self) -> Database:
         """Connect to whichever server the task's options select now. The connection must not be used to make changes.

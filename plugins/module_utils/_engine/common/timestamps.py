@@ -66,6 +66,13 @@ def format_timestamp(value: Timestamp) -> str:
     return naive.isoformat(sep=" ") + "+00"
 
 
+def format_iso_timestamp(timestamp: Timestamp) -> str | None:
+    """Return a timestamp in ISO 8601 format and UTC, or None if it is outside the years 1 to 9999."""
+    if not isinstance(timestamp, datetime):
+        return None
+    return timestamp.replace(tzinfo=None).isoformat() + "Z"
+
+
 def is_representable(value: object) -> bool:
     """Return whether a value can be written as SQL, which is false only for the two placeholders."""
     return value not in (AFTER_RANGE, BEFORE_RANGE)

@@ -11,10 +11,10 @@ from __future__ import annotations
 from datetime import datetime
 
 from ..common.privileges import PUBLIC
+from ..common.timestamps import format_iso_timestamp
 from ..model.records import ROLE, Records, Subject
 from ..model.roles import PUBLIC_REF
 from ..output.grant_entries import MANIFEST_TYPES
-from .roles import format_iso_timestamp
 
 
 class RecordedExpiries:

@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from datetime import datetime
 from typing import Any
 
 from ..common.grouping import group_by
 from ..common.names import is_valid_in_manifest
 from ..common.secrets import find_conninfo_passwords
 from ..common.text_checks import InvalidValue
-from ..common.timestamps import INFINITY, Timestamp
+from ..common.timestamps import INFINITY, format_iso_timestamp
 from ..manifest.spec_shared import UNCHANGED
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
@@ -204,13 +203,6 @@ def _can_express_setting(name: str, stored_value: str) -> bool:
         return matches_stored_value(name, stored_value, parse_declared_value(key, text))
     except InvalidValue:
         return False
-
-
-def format_iso_timestamp(timestamp: Timestamp) -> str | None:
-    """Return a timestamp in ISO 8601 format and UTC, or None if it is outside the years 1 to 9999."""
-    if not isinstance(timestamp, datetime):
-        return None
-    return timestamp.replace(tzinfo=None).isoformat() + "Z"
 
 
 def report_unreadable_fingerprints(records: Records) -> list[Omission]:

@@ -14,11 +14,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.patterns import matches_any
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
+    format_iso_timestamp,
     from_microseconds,
     parse_catalog_timestamp,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.role_filter import make_pattern
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.roles import format_iso_timestamp
 
 
 @pytest.mark.parametrize(

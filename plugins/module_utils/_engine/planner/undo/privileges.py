@@ -329,7 +329,7 @@ class _AclRestorer:
         return not acl.is_circular(current, entry, self._owner.oid, self._authority.has_privileges_of)
 
     def _revoke_dependent_columns(self, surplus: Mapping[Entry, bool]) -> None:
-        """Revoke the column entries that depend on grant options which the table is about to lose.
+        """Revoke the column entries that depend on grant options which are about to be lost.
 
         Those that existed originally are granted again in a later stage.
         """
@@ -345,6 +345,13 @@ class _AclRestorer:
                 lost_column_option = acl.revoke(remaining, entry, option_only=option_only)
                 if lost_column_option or entry.gives not in kept_table_options:
                     acl.cascade(remaining, entry.gives, owner, self._authority.has_privileges_of)
+
+            # Once a grant that relied on the table's option is restored, it would depend on one on the column too.
+            original = self._find_original_entries(column)
+            from_table = {each.needs for each in original if each.grantor != owner} - acl.find_grant_options(original)
+            for entry in [each for each, grantable in remaining.items() if grantable and each.gives in from_table]:
+                acl.revoke(remaining, entry, option_only=False)
+                acl.cascade(remaining, entry.gives, owner, self._authority.has_privileges_of)
 
             depths = acl.measure_depths(entries, owner, acl.find_grant_options(table))
             for entry in sorted(entries.keys() - remaining.keys() - surplus.keys()):

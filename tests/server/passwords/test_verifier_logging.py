@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -62,6 +63,39 @@ def test_recorded_verifier_is_refused_until_the_grant(db: Database, setting: str
     paste(db, refused)
     assert db.reconcile(declare_password("another-password-for-it"), **admin).changed
     assert not is_recorded(db)
+
+
+@pytest.mark.parametrize(
+    ("keys", "complete", "is_managed"),
+    [
+        ({"config": {"work_mem": "8MB"}}, False, True),
+        pytest.param({}, True, False, marks=pytest.mark.slow(ci=False)),
+        pytest.param({}, False, False, marks=pytest.mark.slow(ci=False)),
+    ],
+    ids=["config", "complete", "unmanaged"],
+)
+def test_hint_has_the_line_for_the_config_of_the_admin_login(
+    db: Database, keys: dict[str, Any], complete: bool, is_managed: bool
+) -> None:
+    admin = {**db.create_admin(), **KEY}
+    db.sql("ALTER ROLE adm SET work_mem = '8MB'" if keys else "SELECT")
+    configure(db, TRACK_ALL)
+    entry = {"name": "adm", "login": True, "createrole": True, **keys}
+    manifest: dict[str, Any] = {"roles": [entry, {"name": "r", "login": True}]}
+    if complete:
+        manifest |= {"complete": True}
+        admin["databases"] = {db.name: [{}], "postgres": [{}]}
+    admin["passwords"] = {"r": "a-password-for-this-test"}
+    refused = db.fails(manifest, "insufficient_privilege", "would record the password verifier", **admin)
+    assert ('pg_stat_statements.track: top under config for role "adm"' in refused.msg) == is_managed
+
+    paste(db, refused)
+    if is_managed:
+        entry["config"] = {**keys.get("config", {}), "pg_stat_statements.track": "top"}
+    assert not db.reconcile(manifest, **admin).failed
+    assert not is_recorded(db)
+    checked = db.reconcile(manifest, check=True, **admin)
+    assert not checked.changed and not checked.find_findings("leftover") + checked.find_findings("access_undeclared")
 
 
 @pytest.mark.parametrize("removal", ["DROP EXTENSION plpgsql", "REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC"])
@@ -130,6 +164,13 @@ def test_reviewer_sees_the_settings_of_the_admin_login(db: Database) -> None:
 def test_query_store_of_azure_counts_as_recording(db: Database) -> None:
     admin = {**db.create_admin(), **KEY}
     configure(db, "pg_qs.query_capture_mode = 'all'")
-    db.fails(MANIFEST, "insufficient_privilege", "pg_qs.query_capture_mode would record", **admin)
+    advice = "et the server parameter pg_qs.query_capture_mode to top"
+    refused = db.fails(MANIFEST, "insufficient_privilege", "pg_qs.query_capture_mode would record", advice, **admin)
+    assert "suggested_sql" not in refused
+
+    configure(db, TRACK_ALL)
+    refused = db.fails(MANIFEST, "insufficient_privilege", advice, **admin)
+    assert "pg_qs" not in refused.suggested_sql
+    paste(db, refused)
     configure(db, "pg_qs.track_utility = off")
     assert db.reconcile(MANIFEST, **admin).changed

@@ -144,6 +144,7 @@ class Remedy:
         only_advice: Whether the advice is the only sensible way out, so that no SQL may be suggested instead.
         steps: The suggested SQL, ordered by stage. All findings of a plan share one tuple, which can be long.
         edit: A sentence with a change to the manifest that makes the SQL unnecessary, and so comes first.
+        besides: Imperative phrases for whatever has to be done together with the SQL.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
@@ -152,6 +153,7 @@ class Remedy:
     only_advice: bool = False
     steps: tuple[Step, ...] = field(default=(), hash=False)
     edit: str = ""
+    besides: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, *prerequisites: Prerequisite) -> Remedy:
@@ -181,6 +183,7 @@ class Remedy:
         # Only the end of the task shows whether such steps are printed, or what has to be applied first.
         may_wait = self.steps[-1].stage.takes_access
         action = 'Follow the instructions under "Suggested SQL"' if may_wait else "Run the suggested SQL"
+        action = " and ".join((action, *self.besides))
         if not self.advice:
             return f"{action}."
         return f"{action}, or {self.advice[0].lower()}{self.advice[1:]}"

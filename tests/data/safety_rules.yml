@@ -337,6 +337,22 @@ guards:
     near_misses:
       an external role: {manifest: {roles: [{name: ann, external: true}, {name: new}]}}
 
+  login that was disabled by hand is enabled:
+    sql: ALTER ROLE ann NOLOGIN CONNECTION LIMIT 0
+    names: [ann]
+    says: disabled with NOLOGIN and CONNECTION LIMIT 0
+    routes:
+      omitted limit: {manifest: {roles: [*ann]}}
+      stated limit: {manifest: {roles: [{name: ann, login: true, connection_limit: 5}]}}
+      LOGIN from a password:
+        manifest: {roles: [{name: ann, connection_limit: -1}]}
+        options: {passwords: {ann: un-guess-able-1}, fingerprint_key: a key that is long enough for this test}
+    near_misses:
+      only NOLOGIN: {sql: ALTER ROLE ann CONNECTION LIMIT 1, manifest: {roles: [*ann]}}
+      only the limit: {sql: ALTER ROLE ann LOGIN, manifest: {roles: [{name: ann, login: true, connection_limit: 5}]}}
+      the limit stays: {manifest: {roles: [{name: ann, login: true, connection_limit: 0}]}}
+      "login: false": {manifest: {roles: [{name: ann, login: false}]}}
+
   login authenticates differently:
     sql: CREATE ROLE rds_iam; GRANT team TO ann
     manifest: {roles: [*ann]}
@@ -764,6 +780,19 @@ attention:
     near_misses:
       an ordinary group: {manifest: {memberships: [{role: readers, members: ann}]}}
       without options: {manifest: {memberships: [{role: parent, members: [{name: ann, inherit: false, set: false}]}]}, versions: from 16}
+
+  existing role gains LOGIN:
+    action: gain
+    sql: ALTER ROLE ann NOLOGIN
+    names: [ann]
+    says: LOGIN
+    routes:
+      entry: {manifest: {roles: [*ann]}}
+      with a member: {sql: GRANT ann TO bob, manifest: {roles: [*ann], ignore_roles: [bob]}}
+      the limit stays 0: {sql: ALTER ROLE ann CONNECTION LIMIT 0, manifest: {roles: [{name: ann, login: true, connection_limit: 0}]}}
+      directory user: {sql: GRANT team TO ann, manifest: {memberships: [{role: team, members: [ann], manage_logins: true}]}}
+    near_misses:
+      a new login: {manifest: {roles: [{name: new, login: true}]}}
 
   privileged role can log in:
     action: privileged

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from tests.support.harness import UNCONNECTED, Database
@@ -255,7 +257,8 @@ def test_expiry_that_is_out_of_range_in_utc_is_refused(db: Database) -> None:
 def test_omitted_attribute_unlocks_nobody(db: Database, lock: str, key: str, kept: object, lifted: object) -> None:
     db.sql(f"CREATE ROLE seasonal LOGIN {lock}")
     entry = {"name": "seasonal", "login": True}
-    db.fails({"roles": [entry]}, "unsafe_plan", "could log in again", f"{key}: {lifted}", check_too=False)
+    edits = (f"{key}: {json.dumps(kept)}", f"{key}: {lifted}")
+    db.fails({"roles": [entry]}, "unsafe_plan", "could log in again", *edits, check_too=False)
     db.changes_nothing({"roles": [{**entry, key: kept}]})
     db.converge({"roles": [{**entry, key: lifted}]})
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Guard against disabling or enabling a login only because its entry, or ``passwords``, omits something."""
+"""Guard against disabling or enabling a login by accident, as when its entry or ``passwords`` omits something."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from ...common.findings import Finding
 from ...common.grouping import select
-from ...common.timestamps import is_past
+from ...common.timestamps import EPOCH, format_iso_timestamp, is_past
 from ...model.changes import AlterRole, Plan
 from ...model.records import ROLE, Expiry
 from ...model.snapshot import Snapshot
@@ -38,26 +38,46 @@ def find_omitted_logins(plan: Plan) -> list[Finding]:
 
 
 def find_unlocked_logins(plan: Plan, state: Snapshot, expiries: Iterable[Expiry]) -> list[Finding]:
-    """Return a guard finding for each lock on a login that the plan lifts only because the entry omits it.
+    """Return a guard finding for each lock on a login that the plan may lift by accident.
 
-    The VALID UNTIL of a role with a recorded expiry is no such lock, because it came from ``until``.
+    NOLOGIN together with CONNECTION LIMIT 0 is how a login is disabled in an incident, so its entry predates that lock.
+    Any other lock counts only if the entry omits it. The VALID UNTIL of a role with a recorded expiry is no lock,
+    because it came from ``until``.
     """
     changes = select(plan.changes, AlterRole)
     logins = {change.role: change.attributes["login"] for change in changes if "login" in change.attributes}
     expiring = {record.subject.role for record in expiries if record.subject.kind == ROLE}
     problems = []
     for change in changes:
-        if not change.omitted or not logins.get(change.role, state.roles[change.role.oid].login):
+        role = state.roles[change.role.oid]
+        if not logins.get(change.role, role.login):
             continue
-        before = {key: change.before[key] for key in change.omitted}
-        locks = {}
-        if is_past(before.get("valid_until"), state.server.clock) and change.role.name not in expiring:
-            locks["password_valid_until"] = "its password has expired", "infinity"
-        if before.get("connection_limit") == 0:
-            locks["connection_limit"] = "its CONNECTION LIMIT is 0", "-1"
-        for key, (lock, unlimited) in locks.items():
-            name = change.role.name
-            message = f'role "{name}" could log in again: {lock}, but its entry omits {key}'
-            hint = f"To keep the lock, set {key} to its current value. To lift it, set {key}: {unlimited}."
-            problems.append(Finding(path=change.source, role=name, message=message, hint=hint, code="unsafe_plan"))
+        has_expired = is_past(role.valid_until, state.server.clock) and role.name not in expiring
+        if has_expired and "valid_until" in change.omitted:
+            # A manifest cannot state -infinity, but any time in the past keeps the lock.
+            kept = f'"{format_iso_timestamp(role.valid_until) or format_iso_timestamp(EPOCH)}"'
+            lock = "its password has expired"
+            problems.append(_report_omitted(change, lock, "password_valid_until", kept, "infinity"))
+        if change.before.get("connection_limit") == 0:
+            if not role.login:
+                problems.append(_report_disabled(change))
+            elif "connection_limit" in change.omitted:
+                problems.append(_report_omitted(change, "its CONNECTION LIMIT is 0", "connection_limit", "0", "-1"))
     return problems
+
+
+def _report_omitted(change: AlterRole, lock: str, key: str, kept: str, lifted: str) -> Finding:
+    hint = f"To keep the lock, set {key}: {kept}. To lift it, set {key}: {lifted}."
+    return _report_unlocked(change, f"{lock}, but its entry omits {key}", hint)
+
+
+def _report_disabled(change: AlterRole) -> Finding:
+    edit = "set login: false" if change.login_key == "login" else f"remove {change.login_key}"
+    hint = f"To keep it disabled, {edit}. To enable it, approve the plan as check mode shows."
+    return _report_unlocked(change, "it was disabled with NOLOGIN and CONNECTION LIMIT 0", hint)
+
+
+def _report_unlocked(change: AlterRole, reason: str, hint: str) -> Finding:
+    name = change.role.name
+    message = f'role "{name}" could log in again: {reason}'
+    return Finding(path=change.source, role=name, message=message, hint=hint, code="unsafe_plan")

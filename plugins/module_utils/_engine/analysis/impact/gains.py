@@ -25,6 +25,9 @@ from .privileged import ATTRIBUTE_DANGERS, RESTRICTED_FEATURES
 
 _TRIGGERS = "create triggers that run as other roles"
 
+#: Only an existing role gains LOGIN, and someone may have disabled it on purpose.
+_ATTRIBUTE_DANGERS = {**ATTRIBUTE_DANGERS, "LOGIN": "log in"}
+
 
 def classify_gains(facts: Iterable[Fact], before: Holdings, after: Holdings) -> list[Fact]:
     """Return the facts with ``danger``, ``ordinary`` and ``obstacle``, split wherever these differ."""
@@ -44,7 +47,7 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
     form = fact.form
     if form.kind == ATTRIBUTE:
         (attribute,) = fact.privileges
-        yield fact._replace(form=form._replace(danger=ATTRIBUTE_DANGERS.get(attribute, "")))
+        yield fact._replace(form=form._replace(danger=_ATTRIBUTE_DANGERS.get(attribute, "")))
     elif form.kind == "parameter" or fact.schema == "pg_catalog":
         yield fact._replace(form=form._replace(danger=RESTRICTED_FEATURES))
     elif "EXECUTE" in fact.privileges:

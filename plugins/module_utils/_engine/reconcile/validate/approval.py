@@ -17,6 +17,7 @@ from ...analysis.impact.lines import Action
 from ...common.escaping import escape_invisible
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
+from ...model.changes import AlterRole, DropRole
 from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
 from ...output.layout import make_item
@@ -29,6 +30,8 @@ _MAX_DIFFERENCES = 12
 
 #: Why a plan is stale if the approval has no details to compare.
 _OTHER_DIGEST = "the current plan has another digest"
+
+_INCIDENT_PROCEDURE = 'see "Disable a login" in the guide "Offboard a user or remove a role"'
 
 _FINDINGS = (Action.GUARD.value, Action.FAILURE.value, Action.LEFTOVER.value)
 
@@ -49,9 +52,25 @@ def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
         return []
     else:
         problem = _describe_stale_plan(outcome, approved)
+    return [_adapt_hint(problem, outcome, options)]
+
+
+def _adapt_hint(problem: Finding, outcome: Outcome, options: Options) -> Finding:
+    """Return the problem with the hint for a workflow, and for a login that can keep its own offboarding stale."""
+    hint = str(problem.hint)
     if options.guards.in_workflow:
-        return [replace(problem, hint="Approve the plan if the workflow asks for it. Otherwise, launch the workflow.")]
-    return [problem]
+        hint = "Approve the plan if the workflow asks for it. Otherwise, launch the workflow."
+    if options.guards.saved_plans and (logins := _list_offboarded_logins(outcome)):
+        hint += f" In an incident, first disable {join_names(logins)} by hand: {_INCIDENT_PROCEDURE}."
+    return replace(problem, hint=hint)
+
+
+def _list_offboarded_logins(outcome: Outcome) -> list[str]:
+    """Return the quoted names of the logins that a plan disables or retires."""
+    changes = outcome.plan.changes
+    roles = {change.role for change in select(changes, DropRole)}
+    roles.update(change.role for change in select(changes, AlterRole) if change.before.get("login"))
+    return sorted(f'"{role.name}"' for role in roles if outcome.snapshot.roles[role.oid].login)
 
 
 def _check_part(outcome: Outcome, previewed: str | None, policy: PolicyOptions) -> list[Finding]:
@@ -128,8 +147,7 @@ def check_approval_of_parts(
     differences += [f"removed: {name}" for name in saved if name not in current]
     differences += [f"changed: {name}" for name, digest in current.items() if saved.get(name, digest) != digest]
     message = f"the approved plan for the cluster is stale: {join_names(differences, comma='; ') or _OTHER_DIGEST}"
-    hint = problems[0].hint if options.guards.in_workflow else "Run with --check, and review the new plan."
-    return [replace(problems[0], message=message, hint=hint)]
+    return [_adapt_hint(_make_problem(message, "Run with --check, and review the new plan."), whole, options)]
 
 
 def _choose_saved_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:

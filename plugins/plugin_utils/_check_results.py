@@ -42,11 +42,11 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     if not drift:
         failing = [each for each in failing if each.fails_pull_request]
     reasons = [each.reason for each in failing]
-    if drift and result["changed"]:
+    if drift and result["has_drift"]:
         reasons.append("drift found")
     lines = [f"{'; '.join(reasons)} (see the output above)"] if reasons else []
     lines += [f"Hint: {each.resolution}" for each in failing]
-    if drift and result["changed"]:
+    if drift and result["has_drift"]:
         lines.append("Hint: To keep a difference, declare it in the manifest. To reverse it, plan and apply.")
     # Otherwise, deleting the key would narrow the check unnoticed.
     if drift and result.get("complete", False) is None:

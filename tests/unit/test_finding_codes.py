@@ -25,6 +25,6 @@ def test_declared_codes_are_those_in_the_reference() -> None:
 
 
 def test_undeclared_code_does_not_pass() -> None:
-    result = {"summary": [], "changed": False, "findings": [Finding.warning("brand_new", "text").as_dict()]}
+    result = {"summary": [], "has_drift": False, "findings": [Finding.warning("brand_new", "text").as_dict()]}
     with pytest.raises(KeyError, match="brand_new"):
         describe_failed_check(result)

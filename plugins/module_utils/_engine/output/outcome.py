@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 
 from ..analysis.impact.impact import Impact
 from ..analysis.impact.lines import Action, EventLine, PlanLine
+from ..common.finding_codes import ONLY_NEW_PARTITIONS
 from ..common.findings import Finding
 from ..common.remedies import Outstanding
 from ..model.changes import Plan
@@ -117,6 +118,13 @@ class Outcome:
     def changed(self) -> bool:
         """Whether the plan has statements, state changes or sessions to terminate."""
         return bool(self.sql or self.plan.state_changes or self.plan.remaining_sessions)
+
+    @property
+    def has_drift(self) -> bool:
+        """Whether the plan does more than grant new partitions to the roles that have their parents."""
+        if any(finding.code == ONLY_NEW_PARTITIONS for finding in self.plan.findings):
+            return replace(self, sql=()).changed
+        return self.changed
 
     def with_notes(self, notes: Sequence[Finding]) -> Outcome:
         """Return the outcome with further notes, which come first in the summary and do not affect the digest."""

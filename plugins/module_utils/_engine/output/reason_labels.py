@@ -21,7 +21,7 @@ REASON_LABELS = {
     "global_default": "undeclared global default privileges that also apply to managed schemas",
     "ignored_owner": "transfers of objects whose owner matches ignore_roles",
     "mode": "differences that this reconciliation_mode does not correct",
-    "new_partition": "grants on new partitions of tables that the role has through the same pattern",
+    "new_partition": "grants on new partitions that would open a way around a restriction",
     "public_has_it": "grants of what PUBLIC already has on a superuser's database",
     "other_owner": "transfers of objects to the owner of their schema, which require enforce_owner",
     "predefined": "differences that involve a predefined role or the bootstrap superuser",

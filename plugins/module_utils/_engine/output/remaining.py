@@ -35,7 +35,7 @@ _REMEDIES = {
     "external": "Remove external: true to apply them.",
     "ignored_owner": "Change ignore_roles, or list the objects in keep_owner.",
     "mode": "Use the authoritative mode to correct them.",
-    "new_partition": "To query them directly, add an entry that matches only the partitions.",
+    "new_partition": "To accept it, add an entry for their parent with allow_bypass: true, unless one closes them.",
     "other_owner": "Set it, or list the objects in keep_owner.",
     "predefined": "Declare them, or revoke them explicitly.",
     "privileged_owner": "Choose another owner for the schema.",

@@ -115,6 +115,7 @@ def _describe_database(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     counts = count_plan(main.plan, [outcome.plan for outcome in earlier])
     return {
         "changed": any(outcome.changed for outcome in outcomes),
+        "has_drift": any(outcome.has_drift for outcome in outcomes),
         "missing_databases": [],
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
         "counts": counts,

@@ -43,6 +43,7 @@ from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
 from .initial_privileges import warn_about_initial_privileges
 from .inspect.objects import Inspection
+from .new_partitions import grant_new_partitions
 from .progress import Progress
 from .proposal import Proposal
 from .validate.assessment import Assessment
@@ -66,6 +67,9 @@ def plan_changes(
     decision = make_plan(
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )
+    if goal.checks_closed_access:
+        proposal = grant_new_partitions(db.connection, Proposal(inspection, decision, ()), planning)
+        inspection, decision = proposal.inspection, proposal.decision
     if skips_extension_revokes(decision.plan):
         initial = read_initial_privileges(db.connection, snapshot)
         decision = replace(decision, plan=omit_initial_privileges(decision.plan, initial))

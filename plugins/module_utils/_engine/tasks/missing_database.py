@@ -52,6 +52,7 @@ class MissingDatabase:
         """Return all return values of ``pg_role_reconcile`` for one database, so that later tasks can read them."""
         values: dict[str, Any] = {
             "changed": True,
+            "has_drift": True,
             "missing_databases": [self.name],
             "summary": [escape_invisible(f"{self.name}: the database does not exist, so nothing was evaluated")],
             "server": {**self.server, "database": self.name},

@@ -146,6 +146,7 @@ def compute_totals(parts: Sequence[dict[str, Any]]) -> dict[str, Any]:
     """Return the return values that sum up those of several parts or databases."""
     totals: dict[str, Any] = {
         "changed": any(part["changed"] for part in parts),
+        "has_drift": any(part["has_drift"] for part in parts),
         "suppressed_revoke_count": sum(part["suppressed_revoke_count"] for part in parts),
     }
     for name in _CONCATENATED:

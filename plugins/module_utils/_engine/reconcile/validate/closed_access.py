@@ -84,7 +84,7 @@ def _assess_restrictions(
     histories = read(connection, query_histories(list_needed_histories(standings)))
     assessment.guards += sort_findings(find_reopenings(standings, histories, decision.prepared))
 
-    bypasses = _omit_impossible_writes(connection, _find_bypasses(connection, proposal, sides), options)
+    bypasses = _omit_impossible_writes(connection, find_bypasses(connection, proposal, sides), options)
     by_severity = {ERROR: assessment.guards, WARNING: assessment.warnings, INFO: assessment.notes}
     for finding in sort_findings(
         (
@@ -98,7 +98,8 @@ def _assess_restrictions(
         assessment.accepted_bypasses = index_accepted_bypasses(bypasses)
 
 
-def _find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> list[Bypass]:
+def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> list[Bypass]:
+    """Return the ways around restrictions after a plan, including those that an entry accepts."""
     inspection, decision = proposal.inspection, proposal.decision
     links = inspection.row_sources
     closed = find_closed_data(decision)

@@ -30,6 +30,14 @@ Indexes = tuple[int, ...]
 NEVER = datetime.max.replace(tzinfo=timezone.utc)
 
 
+class TableGrant(NamedTuple):
+    """A grantee's name, a table's OID, and a privilege on that table or on some of its columns."""
+
+    grantee: str
+    table: int
+    privilege: str
+
+
 @dataclass(frozen=True)
 class Lookups:
     """Facts about the names in a manifest that the server must resolve, and that the snapshot does not contain.
@@ -43,6 +51,7 @@ class Lookups:
         generated: By OID and column, the generated columns that are computed from a column that an entry hides.
         serials: The OIDs of the sequences behind a table's serial columns, by the table's OID.
         foreign_tables: The names of the foreign tables by schema, if the manifest has a pgroles file.
+        harmless_partitions: The grants on new partitions that open no way around a restriction.
     """
 
     arguments: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
@@ -53,6 +62,7 @@ class Lookups:
     generated: Mapping[int, Mapping[str, Sequence[str]]] = field(default_factory=dict)
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     foreign_tables: Mapping[str, Set[str]] = field(default_factory=dict)
+    harmless_partitions: Set[TableGrant] = frozenset()
 
 
 @dataclass

@@ -4,16 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Skip the grants on a new partition for a role that has its parent through the same pattern.
+"""Hold back the grants on a new partition for a role that has its parent through the same pattern.
 
-A role with closed tables or columns needs ``future: false``, so each daily partition would otherwise be drift. Other
-roles get every partition, because they may query them directly, as pg_dump does.
+A role with closed tables or columns needs ``future: false``, so each daily partition would otherwise be drift, or stop
+the apply at a guard. ``reconcile/new_partitions.py`` then determines which of these grants the plan makes after all.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property, partial
 
@@ -26,14 +26,15 @@ from ....model.objects import Object
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Snapshot
 from ..filters import NEW_PARTITION
+from .bound_entries import TableGrant
 from .restricted_grantees import index_restricted_grantees, matches_name
 
 
 def skip_new_partitions(
-    changes: Iterable[Change], policy: Policy, snapshot: Snapshot
+    changes: Iterable[Change], policy: Policy, snapshot: Snapshot, harmless: Set[TableGrant]
 ) -> tuple[list[Change], list[SkippedChange]]:
-    """Return the changes to make, and the grants to skip."""
-    partitions = _Partitions(policy, snapshot)
+    """Return the changes to make, and the grants to skip, which exclude those that are known to be ``harmless``."""
+    partitions = _Partitions(policy, snapshot, harmless)
     kept: list[Change] = []
     skipped = []
     for change in changes:
@@ -52,8 +53,9 @@ def skip_new_partitions(
 class _Partitions:
     """Compares the privileges on partitions with those on their ancestors."""
 
-    def __init__(self, policy: Policy, snapshot: Snapshot) -> None:
+    def __init__(self, policy: Policy, snapshot: Snapshot, harmless: Set[TableGrant]) -> None:
         self._snapshot = snapshot
+        self._harmless = harmless
         self._entries = index_restricted_grantees(policy, snapshot) if snapshot.inheritance.families else {}
 
     def may_concern(self, grant: Grant) -> bool:
@@ -68,6 +70,8 @@ class _Partitions:
         parents = [each for each in ancestors if each.is_partitioned and each.table.schema == schema]
         needless = set()
         for privilege in grant.privileges if parents else ():
+            if TableGrant(grant.grantee.name, table.oid, privilege) in self._harmless:
+                continue
             if not entries.list_closing("table", privilege) or self._holds(table.oid, grantee, privilege):
                 continue
             granting = entries.list_granting("table", table.name, privilege)

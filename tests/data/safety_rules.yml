@@ -485,6 +485,19 @@ guards:
     near_misses:
       a retired login: {manifest: {retirements: [{role: ann}]}}
 
+  manifest overrules a directory:
+    applied: {memberships: [*staff, {role: readers, members: [cy, di]}]}
+    names: [cy]
+    says: that a directory has given
+    routes:
+      exclusive: {manifest: {memberships: [{role: readers, members: [di], exclusive: true}]}}
+      member_of: {manifest: {roles: [{name: cy, login: true, member_of: team}]}}
+      "manage_logins: false": {manifest: {memberships: [{role: team, manage_logins: false}]}, names: [team], says: instead of a directory}
+    near_misses:
+      a further member: {manifest: {memberships: [{role: readers, members: [cy, di, ann], exclusive: true}]}}
+      an offboarding: {manifest: {roles: [{name: cy, login: false, member_of: []}]}}
+      a group of no directory: {manifest: {memberships: [{role: parent, members: ann, manage_logins: false}]}}
+
   temporary member could keep access:
     sql: GRANT parent TO team
     applied: &requestable {roles: [&team {name: team, external: true, temporary_access: {eligible: ann, max_duration: 1h}}], memberships: [{role: parent, members: team}]}

@@ -164,6 +164,19 @@ def test_joiner_gets_only_the_limits_of_its_entry(firm: Firm) -> None:
     assert firm.db.query(query) == [("uma", False, 2)]
 
 
+def test_leaver_does_not_wait_for_its_retirement(firm: Firm) -> None:
+    firm.shared["retirements"] = [{"role": "olaf"}, {"role": "petr"}]
+    firm.teams["desk"].remove("olaf")
+    assert not firm.sync().failed
+    assert not firm.can_log_in("olaf") and firm.can_log_in("petr") and firm.can_read("petr", "wages")
+
+
+def test_group_that_is_no_longer_mapped_loses_the_users(firm: Firm) -> None:
+    firm.teams = {"desk": ["ines", "olaf", "petr"]}
+    firm.synchronize()
+    assert firm.list_groups("petr") == {"desk", "staff"}
+
+
 def test_entry_decides_the_login_of_a_listed_user(firm: Firm) -> None:
     firm.shared["roles"].append({"name": "olaf", "login": False, "member_of": []})
     assert not firm.synchronize().changed

@@ -42,10 +42,14 @@ class SyncDirectory(ObservedManifest):
     checks_names = False
 
     def __init__(self, policy: Policy, directory: Policy, cutoff: datetime, databases: Collection[str]) -> None:
-        closing = tuple(entry for entry in policy.grants if entry.is_absent)
-        policy = replace(policy, grants=closing, default_privileges=(), databases=(), complete=None)
-        super().__init__(policy, cutoff, databases, report=False)
         self._directory = exclude_expired_users(directory, cutoff)
+        # A retirement keeps a listed name from being created again, but a leaver must not wait for its own.
+        retirements = {name: each for name, each in policy.retirements.items() if name in self._directory.named_members}
+        closing = tuple(entry for entry in policy.grants if entry.is_absent)
+        relevant = replace(
+            policy, retirements=retirements, grants=closing, default_privileges=(), databases=(), complete=None
+        )
+        super().__init__(relevant, cutoff, databases, report=False)
 
     def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
         whole = super().resolve(db, snapshot, records)

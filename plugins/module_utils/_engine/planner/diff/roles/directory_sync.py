@@ -157,14 +157,14 @@ class DirectorySync:
 
     def _select_withdrawn(self, users: Set[str]) -> set[_Pair]:
         """Return the memberships of present and former users that neither the directory nor the manifest lists."""
+        # A group that the manifest does not manage may be mapped by another directory.
+        managed = {
+            role.name for role in self._snapshot.roles.values() if manages_members(role, self._whole, self._snapshot)
+        }
         withdrawn = set()
         for group, member in self._current - self._directory.memberships.keys() - self._whole.memberships.keys():
-            if member not in users:
-                continue
-            role = self._snapshot.roles[self._snapshot.role_oid(group) or 0]
-            # A group that nothing manages may be mapped by another directory.
-            was_mapped = (group, member) in self._recorded and manages_members(role, self._whole, self._snapshot)
-            if group in self._directory.member_lists or was_mapped:
+            was_mapped = group in managed and (group, member) in self._recorded
+            if member in users and (group in self._directory.member_lists or was_mapped):
                 withdrawn.add((group, member))
         return withdrawn
 

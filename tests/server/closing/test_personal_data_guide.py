@@ -120,6 +120,7 @@ def test_guide_keeps_the_column_and_other_tenants_unreadable(
     # 4. Neither the later view nor a new partition is drift.
     reader.execute(reader.take("sql").text + "INSERT INTO sales.orders VALUES ('acme', 2027, 4), ('globex', 2027, 8)")
     reader.run()
+    assert reader.play(apply).changed == 1 and can(db, "support", "TABLE sales.orders_2027")
     check_protection(db, "email")
 
     # 5. A plain rename fails the run, and one that reuses the name stops at the guard.

@@ -72,7 +72,8 @@ def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: 
     plan = db.reconcile(manifest, check=True, **KEY, **admin_login("x", "team", "staff", *obstacles))
     exposed = {name for names in list_exposed(plan) for name in names}
     assert exposed == {*obstacles, "crew", "ann", "promoted", "hire"} - {"shortened"}, plan.summary
-    assert len(list_attention(plan)) == len(list_exposed(plan)), plan.summary
+    enabled, *others = list_attention(plan)
+    assert (enabled, len(others)) == ("disabled will be able to log in: LOGIN", len(list_exposed(plan))), plan.summary
 
 
 @pytest.mark.each_version

@@ -20,6 +20,7 @@ SUCCESS = {
     "needs_attention",
     "stopped_by_guard",
     "changed",
+    "has_drift",
     "sql",
     "suppressed_revokes",
     "suppressed_revoke_count",

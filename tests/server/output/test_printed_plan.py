@@ -84,7 +84,8 @@ def test_login_that_can_log_in_again_is_shown_with_its_access(db: Database, obst
     plan = db.reconcile({"roles": [unlocked], "grants": [grant("app", "INSERT", "s", "t")]}, check=True)
     entries = read_blocks(plan.summary)["~ login app"]
     assert entries[-3:] == ["    + USAGE on schema s", "    + SELECT on s.t", "    + membership in team"]
-    assert "+ INSERT on s.t" in entries and list_attention(plan) == []
+    assert "+ INSERT on s.t" in entries
+    assert list_attention(plan) == (["app will be able to log in: LOGIN"] if obstacle == "NOLOGIN" else [])
     assert [item["cause"] for item in plan.access_changes if item["privileges"] == ["SELECT"]] == ["login"]
 
 

@@ -38,9 +38,6 @@ def _fails_drift(reason: str, resolution: str) -> Consequence:
     return Consequence(fails_pull_request=False, fails_drift=True, reason=reason, resolution=resolution)
 
 
-#: The note for a plan whose statements are not drift.
-ONLY_NEW_PARTITIONS = "only_new_partitions"
-
 PASSES = Consequence(fails_pull_request=False, fails_drift=False)
 
 #: A check states its reasons in this order.
@@ -137,7 +134,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "no_match": PASSES,
     "objects_dropped": PASSES,
     "objects_retained": PASSES,
-    ONLY_NEW_PARTITIONS: PASSES,
+    "only_new_partitions": PASSES,
     "other_databases": PASSES,
     "override_unneeded": PASSES,
     "owner_keeps_usage": PASSES,

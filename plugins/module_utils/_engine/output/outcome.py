@@ -13,7 +13,6 @@ from dataclasses import dataclass, field, replace
 
 from ..analysis.impact.impact import Impact
 from ..analysis.impact.lines import Action, EventLine, PlanLine
-from ..common.finding_codes import ONLY_NEW_PARTITIONS
 from ..common.findings import Finding
 from ..common.remedies import Outstanding
 from ..model.changes import Plan
@@ -122,7 +121,7 @@ class Outcome:
     @property
     def has_drift(self) -> bool:
         """Whether the plan does more than grant new partitions to the roles that have their parents."""
-        if any(finding.code == ONLY_NEW_PARTITIONS for finding in self.plan.findings):
+        if any(finding.code == "only_new_partitions" for finding in self.plan.findings):
             return replace(self, sql=()).changed
         return self.changed
 

@@ -19,7 +19,6 @@ from ..analysis.closing.openings import Sides, Status
 from ..analysis.warnings.entries import name_object
 from ..common.driver import Connection
 from ..common.error_codes import Trait, has_trait
-from ..common.finding_codes import ONLY_NEW_PARTITIONS
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..common.privileges import PUBLIC_OID
@@ -47,7 +46,7 @@ def grant_new_partitions(connection: Connection, proposal: Proposal, options: Pl
         inspection.desired, inspection.snapshot, inspection.scope, lookups, options.policy, options.passwords
     )
     if not proposal.plan.changes:
-        note = Finding.info(ONLY_NEW_PARTITIONS, "the grants are on new partitions, which do not count as drift")
+        note = Finding.info("only_new_partitions", "the grants are on new partitions, which do not count as drift")
         decision = replace(decision, plan=replace(decision.plan, findings=(*decision.plan.findings, note)))
     return replace(proposal, inspection=inspection, decision=decision)
 

@@ -164,6 +164,15 @@ def test_joiner_gets_only_the_limits_of_its_entry(firm: Firm) -> None:
     assert firm.db.query(query) == [("uma", False, 2)]
 
 
+def test_user_who_is_disabled_in_an_incident_stays_so_and_delays_nobody(firm: Firm) -> None:
+    firm.db.sql("ALTER ROLE olaf NOLOGIN CONNECTION LIMIT 0")
+    firm.teams["pay"].append("uma")
+    assert [each["roles"] for each in firm.synchronize().find_findings("directory_user_locked")] == [["olaf"]]
+    assert firm.can_log_in("uma") and not firm.approve().changed and not firm.can_log_in("olaf")
+    firm.db.sql("ALTER ROLE olaf LOGIN CONNECTION LIMIT -1")
+    assert firm.synchronize().findings == []
+
+
 def test_leaver_does_not_wait_for_its_retirement(firm: Firm) -> None:
     firm.shared["retirements"] = [{"role": "olaf"}, {"role": "petr"}]
     firm.teams["desk"].remove("olaf")

@@ -104,6 +104,7 @@ _WARNINGS: Mapping[str, Consequence] = {
     "default_privilege_lacking": PASSES,
     "default_privileges_skipped": PASSES,
     "directory_overridden": PASSES,
+    "directory_user_locked": PASSES,
     "directory_user_omitted": PASSES,
     "entry_overridden": PASSES,
     "expiries_differ": PASSES,

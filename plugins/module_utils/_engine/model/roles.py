@@ -59,6 +59,11 @@ class Role:
         """The role's OID and name."""
         return RoleRef(self.oid, self.name)
 
+    @property
+    def is_locked_out(self) -> bool:
+        """Whether it has NOLOGIN and CONNECTION LIMIT 0, which is how a login is disabled in an incident."""
+        return not self.login and self.connection_limit == 0
+
 
 #: The options of a membership. Only the first exists before PostgreSQL 16.
 MEMBERSHIP_OPTIONS = ("admin", "inherit", "set")

@@ -59,7 +59,7 @@ def find_unlocked_logins(plan: Plan, state: Snapshot, expiries: Iterable[Expiry]
             lock = "its password has expired"
             problems.append(_report_omitted(change, lock, "password_valid_until", kept, "infinity"))
         if change.before.get("connection_limit") == 0:
-            if not role.login:
+            if role.is_locked_out:
                 problems.append(_report_disabled(change))
             elif "connection_limit" in change.omitted:
                 problems.append(_report_omitted(change, "its CONNECTION LIMIT is 0", "connection_limit", "0", "-1"))

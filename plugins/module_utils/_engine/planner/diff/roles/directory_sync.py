@@ -126,10 +126,9 @@ class DirectorySync:
             is_login = bool(entry.attributes.get("login"))
             oid = self._snapshot.role_oid(name)
             if oid is not None:
-                is_directorys = entry.login_only or name in self._whole.former_users
-                users[name] = self._set_login(
-                    name, login=self._snapshot.roles[oid].login or (is_login and is_directorys)
-                )
+                role = self._snapshot.roles[oid]
+                is_returning = (entry.login_only or name in self._whole.former_users) and not role.is_locked_out
+                users[name] = self._set_login(name, login=role.login or (is_login and is_returning))
             elif is_login and entry.until is None:
                 users[name] = self._set_login(name, login=True)
         return users

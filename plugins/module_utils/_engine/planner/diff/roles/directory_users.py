@@ -107,7 +107,10 @@ def resolve_directory_users(
 
     removed: set[str] = set()
     unrecorded: set[str] = set()
-    warnings = list(desired.warnings)
+    warnings = [
+        *desired.warnings,
+        *(_warn_about_lockout(name) for name in users if not users[name].attributes["login"]),
+    ]
     for group_oid, member_oid in sorted(current | recorded, key=lambda edge: [snapshot.ref(oid).name for oid in edge]):
         group = snapshot.ref(group_oid).name
         role = snapshot.roles.get(member_oid)
@@ -167,6 +170,12 @@ def _disable_user(role: Role, entry: DesiredRole | None, source: str) -> Desired
     return replace(entry, attributes={**entry.attributes, "login": False}, password=None)
 
 
+def _warn_about_lockout(name: str) -> Finding:
+    message = f'directory user "{name}" stays disabled, because it has NOLOGIN and CONNECTION LIMIT 0'
+    hint = "Remove the user from the directory or, to enable it, alter the role with LOGIN CONNECTION LIMIT -1."
+    return Finding.warning("directory_user_locked", message, roles=[name], hint=hint)
+
+
 def _warn_about_declared_login(entry: DesiredRole | None) -> list[Finding]:
     """Warn if the entry of a removed user would make a task without the directory enable it again."""
     if entry is None or not entry.attributes.get("login"):
@@ -195,7 +204,7 @@ def _find_listed_members(desired: DesiredState, records: Sequence[DirectoryUser]
 
 
 def _make_listed_users(listed: Mapping[str, str], desired: DesiredState, snapshot: Snapshot) -> dict[str, DesiredRole]:
-    """Return a login for each listed user whose LOGIN no entry decides."""
+    """Return a login for each listed user whose LOGIN no entry decides. One that is locked out stays so."""
     users: dict[str, DesiredRole] = {}
     for name, source in listed.items():
         entry = desired.roles.get(name)
@@ -204,7 +213,8 @@ def _make_listed_users(listed: Mapping[str, str], desired: DesiredState, snapsho
         if is_predefined(name) or snapshot.is_provider(name) or name in API_ROLES:
             continue
         oid = snapshot.role_oid(name)
-        user = make_user(name, source, None if oid is None else snapshot.roles[oid], login=True)
+        existing = None if oid is None else snapshot.roles[oid]
+        user = make_user(name, source, existing, login=existing is None or not existing.is_locked_out)
         users[name] = replace(user, additive=entry is not None and entry.additive)
     return users
 

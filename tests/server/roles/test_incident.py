@@ -85,3 +85,11 @@ def test_stale_offboarding_points_to_the_procedure(
     assert [PROCEDURE in hint for hint in find_hints()] == [is_offboarding] * 2
     disable(db, admin)
     assert [PROCEDURE in hint for hint in find_hints()] == [False] * 2
+
+
+def test_stale_approval_of_a_guard_points_to_the_procedure(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"roles": [{"name": "old_dev"}]}
+    for more in ({}, {"databases": {db.name: [{}], "postgres": [{}]}}):
+        assert PROCEDURE not in db.reconcile(manifest, **more, **admin).text
+        result = db.reconcile(manifest, pg_access_approve=[f"sha256:{'0' * 64}"], **more, **admin)
+        assert result.error_code == "unsafe_plan" and PROCEDURE in result.text

@@ -22,6 +22,7 @@ from ..store.store import Store
 from .goals import Goal
 from .pipeline import reconcile
 from .progress import Progress
+from .validate.approval import list_stops
 from .validate.verdict import READ_ONLY_SERVER
 
 MAX_ATTEMPTS = 3
@@ -93,7 +94,7 @@ def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
     if verdict.errors:
         raise as_failure(verdict.errors, plan=list(outcome.sql) or None)
     if verdict.stops and not options.mode.is_check_mode:
-        raise as_failure(verdict.stops, plan=list(outcome.sql))
+        raise as_failure(list_stops(outcome, options), plan=list(outcome.sql))
     # Check mode must not save a plan that can never be applied. A plan from a standby can be applied on the primary.
     limits = [limit for limit in verdict.limits if limit.code != READ_ONLY_SERVER]
     if limits and options.guards.requires_approval:

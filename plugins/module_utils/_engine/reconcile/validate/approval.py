@@ -60,17 +60,30 @@ def _adapt_hint(problem: Finding, outcome: Outcome, options: Options) -> Finding
     hint = str(problem.hint)
     if options.guards.in_workflow:
         hint = "Approve the plan if the workflow asks for it. Otherwise, launch the workflow."
-    if options.guards.saved_plans and (logins := _list_offboarded_logins(outcome)):
-        hint += f" In an incident, first disable {join_names(logins)} by hand: {_INCIDENT_PROCEDURE}."
-    return replace(problem, hint=hint)
+    problem = replace(problem, hint=hint)
+    return _mention_incident(problem, outcome) if options.guards.saved_plans else problem
 
 
-def _list_offboarded_logins(outcome: Outcome) -> list[str]:
-    """Return the quoted names of the logins that a plan disables or retires."""
+def list_stops(outcome: Outcome, options: Options) -> list[Finding]:
+    """Return why guards and limits stop an apply, with the same hint if the digest in pg_access_approve is stale."""
+    stops = list(outcome.verdict.stops)
+    if stops and options.guards.guard_approvals and not outcome.verdict.guards_approved:
+        stops[-1] = _mention_incident(stops[-1], outcome)
+    return stops
+
+
+def _mention_incident(problem: Finding, outcome: Outcome) -> Finding:
+    """Return the problem with a pointer to the incident procedure, if the plan disables or retires a login."""
     changes = outcome.plan.changes
     roles = {change.role for change in select(changes, DropRole)}
     roles.update(change.role for change in select(changes, AlterRole) if change.before.get("login"))
-    return sorted(f'"{role.name}"' for role in roles if outcome.snapshot.roles[role.oid].login)
+    logins = sorted(f'"{role.name}"' for role in roles if outcome.snapshot.roles[role.oid].login)
+    if not logins:
+        return problem
+    advice = (
+        f"{problem.remedy.advice} In an incident, first disable {join_names(logins)} by hand: {_INCIDENT_PROCEDURE}."
+    )
+    return replace(problem, hint=replace(problem.remedy, advice=advice.lstrip()))
 
 
 def _check_part(outcome: Outcome, previewed: str | None, policy: PolicyOptions) -> list[Finding]:

@@ -9,6 +9,6 @@ dependencies:
   ansible_runner: {package_pip: ansible-runner}
   galaxy:
     collections:
-      - {name: archives/pg_access-reconcile-3.0.0.tar.gz, type: file}
+      - {name: archives/pg_access-reconcile-4.0.0.tar.gz, type: file}
 additional_build_files:
-  - {src: pg_access-reconcile-3.0.0.tar.gz, dest: archives}
+  - {src: pg_access-reconcile-4.0.0.tar.gz, dest: archives}

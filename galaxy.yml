@@ -1,7 +1,7 @@
 ---
 namespace: pg_access
 name: reconcile
-version: 3.0.0
+version: 4.0.0
 readme: README.md
 authors:
   - The pg_access.reconcile authors

@@ -544,3 +544,100 @@ releases:
     fragments:
     - 3.0.0.yml
     release_date: '2027-01-08'
+  4.0.0:
+    changes:
+      release_summary: |
+        Version 4.0.0 limits scheduled jobs to their own work. It mainly affects you if you use ``ldap_sync`` or ``manage_logins``. State stores, exports
+        and scripts of earlier versions need no migration. A saved plan is stale only if this version plans something else.
+
+        **To upgrade from 3.0.0,** or from an earlier version after making the edits of the sections in between:
+
+        1. On a branch, set the version in ``requirements.yml`` to 4.0.0, and run ``ansible-galaxy collection install --force -r requirements.yml``.
+        2. Run ``ansible-playbook site.yml --check``, and make the edits below and under "Breaking changes" that concern you.
+        3. Merge the edits, and switch all jobs to this version at once.
+        4. If you use ``ldap_sync``, run it once with ``plan``, first in check mode, so that it records the memberships that entries override. Earlier versions
+           kept the LOGIN of a leaver with an entry, so give those entries ``login: false``.
+        5. Plan again and apply, and run the drift check.
+
+        **A scheduled sync no longer applies the manifest.** Without ``plan``, ``ldap_sync`` changes only the directory's users, their LOGIN and their
+        memberships, besides passwords and expiries. It passes with a warning:
+
+        .. code-block:: text
+
+           3 other changes wait for an apply
+
+        If the sync was your only job, also run the ``apply`` playbook after each merge, or run the sync with ``plan``.
+
+        **A user who leaves the directory loses LOGIN even if it has an entry,** as does one whose account there expires. It also loses the directory's memberships.
+        The sync goes on, but an apply stops at a guard:
+
+        .. code-block:: text
+
+           role "olaf" was removed from the directory, but its entry would restore LOGIN
+
+        Delete the entry, or disable it. To keep a login that is about to leave, first add it to ``ldap_ignore``, or to ``except`` in a task of your own.
+
+        .. code-block:: yaml
+
+           # Before
+           - {name: olaf, login: true}
+           # After
+           - {name: olaf, login: false}
+
+        **member_of and exclusive also apply to a directory's memberships.** If one of them omits such a membership, the drift check fails, and an apply stops at a guard:
+
+        .. code-block:: text
+
+           member_of revokes 2 memberships that a directory has given: "ines" in "desk", "ines" in "staff"
+
+        If the sync has ended, approve the plan. Otherwise, remove ``exclusive``, or move the groups in ``member_of`` to ``memberships``:
+
+        .. code-block:: yaml
+
+           # Before
+           roles: [{name: ines, login: true, member_of: auditors}]
+           # After
+           roles: [{name: ines, login: true}]
+           memberships: [{role: auditors, members: ines}]
+      breaking_changes:
+      - >-
+        A plan that lifts both NOLOGIN and ``CONNECTION LIMIT 0`` from a role stops at a guard, even if the entry states a limit, and no sync enables such a role.
+        If a job switches logins off and on with both ``login`` and ``connection_limit: 0``, switch only ``login``. If you have copied the statements for
+        disabling a login in an incident, add ``CONNECTION LIMIT 0`` to their ``ALTER ROLE``.
+      - >-
+        An explicit ``manage_logins: false`` takes a group back from a directory, after an approval. If a sync should keep managing the group, delete the key.
+        See "Leave the directory" in ``docs/how-to/ldap.md``.
+      - >-
+        An apply grants a new partition to a role with ``except`` or ``state: absent`` again, unless that would open a way around a restriction, so ``pg_dump`` no
+        longer fails on it. The first plan grants the partitions that were skipped. ``check_drift`` still passes without these grants, but if a drift check of your
+        own tests ``changed``, test the new return value ``has_drift`` instead.
+      - ldap_sync playbook - without ``plan``, it writes no reports to ``output_dir``, so use ``check_drift`` for those. It also no longer creates a mapped group.
+      - The warning ``removed_user_declared`` replaces ``removed_user_keeps_login``.
+      minor_changes:
+      - A plan that gives LOGIN to an existing role lists that under "Needs attention". It needs no approval.
+      - The summary counts the memberships that a run leaves to a directory, and ``skipped_changes`` lists them with the reason ``directory``.
+      - pg_role_reconcile - with ``databases``, the top level of the result has the ``skipped_changes`` of all parts.
+      - |-
+        Hints:
+
+        - The guard for an omitted ``password_valid_until`` or ``connection_limit`` prints the value that keeps the lock.
+        - If an approval is stale and the plan disables or retires a login, the hint points to the procedure for an incident.
+        - For ``pg_stat_statements.track = all``, it names the line for the admin login's ``config``, without which the suggested setting became a leftover.
+        - For Azure's ``pg_qs.query_capture_mode``, it advises the server parameter instead of an ``ALTER ROLE``.
+        - For a database that cannot be created through a pooler or a proxy, such as Neon's, it first suggests running ``CREATE DATABASE`` by hand.
+      bugfixes:
+      - |-
+        Tasks for many databases leave room for applications:
+
+        - Their transactions together hold at most half of the server's lock table, and a larger expiry is divided.
+        - They work on as many databases as fit in a quarter of the free connections, and on at least one.
+        - Every database gets a brief first attempt to revoke its expired privileges before a locked one is retried, and a login or a wait in PgBouncer that has
+          timed out is not repeated.
+      - A rotation after a refused plan no longer revokes the members of the login whose password it sets.
+      - After a group or a user has expired, the next check with the directory has no change, and the directory's record does not excuse a new grant of that membership.
+      - Revoking a chain of three or more grantors that ends in a column privilege no longer rolls back the apply, and the undo script restores such a chain.
+      known_issues:
+      - Pgpool-II is not supported.
+    fragments:
+    - 4.0.0.yml
+    release_date: '2027-01-09'

@@ -609,8 +609,8 @@ releases:
         See "Leave the directory" in ``docs/how-to/ldap.md``.
       - >-
         An apply grants a new partition to a role with ``except`` or ``state: absent`` again, unless that would open a way around a restriction, so ``pg_dump`` no
-        longer fails on it. The first plan grants the partitions that were skipped. ``check_drift`` still passes without these grants, but if a drift check of your
-        own tests ``changed``, test the new return value ``has_drift`` instead.
+        longer fails on it. The first plan grants the partitions that were skipped. ``check_drift`` still passes without these grants, provided that the admin login
+        can make them. If a drift check of your own tests ``changed``, test the new return value ``has_drift`` instead.
       - ldap_sync playbook - without ``plan``, it writes no reports to ``output_dir``, so use ``check_drift`` for those. It also no longer creates a mapped group.
       - The warning ``removed_user_declared`` replaces ``removed_user_keeps_login``.
       minor_changes:

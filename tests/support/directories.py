@@ -27,6 +27,7 @@ class Firm:
         shared: The sections of the manifest that concern roles, which tests edit.
         own: Its other sections.
         teams: The members of each directory group, which has the name of its role.
+        ignored: The value of ldap_ignore.
     """
 
     def __init__(self, db: Database, admin_login: AdminLogin, *, cluster: bool = False) -> None:
@@ -44,6 +45,7 @@ class Firm:
         }
         self.other_databases: dict[str, Any] = {}
         self.teams = {"desk": ["ines", "olaf"], "pay": ["petr"]}
+        self.ignored: list[str] = []
         self.approve()
 
     def _run(self, parts: list[Any], **options: Any) -> Result:
@@ -67,7 +69,9 @@ class Firm:
         entries: list[Any] = [{"dn": f"uid={name}", "uid": name, "objectClass": "person"} for name in people]
         for team, names in self.teams.items():
             entries.append({"dn": f"cn={team}", "cn": team, "objectClass": "posixGroup", "memberUid": names})
-        return self._run([build_manifest(entries, {team: team for team in self.teams}, "staff")], _sync=True, **options)
+        return self._run(
+            [build_manifest(entries, {team: team for team in self.teams}, "staff", self.ignored)], _sync=True, **options
+        )
 
     def approve(self, **options: Any) -> Result:
         """Apply the whole manifest and the directory with an approved plan."""

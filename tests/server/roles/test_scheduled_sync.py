@@ -173,6 +173,42 @@ def test_user_who_is_disabled_in_an_incident_stays_so_and_delays_nobody(firm: Fi
     assert firm.synchronize().findings == []
 
 
+def test_ignored_user_keeps_its_login_and_delays_nobody(any_firm: Firm) -> None:
+    firm = any_firm
+    firm.shared["roles"].append({"name": "olaf", "login": True})
+    firm.ignored = ["olaf"]
+    firm.teams["pay"].append("uma")
+    assert list_waiting(firm.synchronize()) == []
+    assert firm.can_log_in("olaf") and firm.list_groups("olaf") == set() and firm.can_log_in("uma")
+
+
+def test_user_of_the_manifests_own_list_can_join_and_leave_the_directory(firm: Firm) -> None:
+    firm.shared["roles"].append({"name": "temps"})
+    firm.shared["memberships"] = [{"role": "temps", "members": "kim", "manage_logins": True}]
+    firm.approve()
+    for members, groups in ((["petr", "kim"], {"pay", "staff", "temps"}), (["petr"], {"temps"})):
+        firm.teams["pay"] = members
+        assert list_waiting(firm.synchronize()) == []
+        assert firm.can_log_in("kim") and firm.list_groups("kim") == groups
+
+
+def test_record_that_version_3_made_for_a_declared_member_is_closed(firm: Firm) -> None:
+    firm.shared["memberships"] = [{"role": "staff", "members": "till"}]
+    firm.approve()
+    firm.shared["roles"].append({"name": "till", "login": True})
+    assert list_waiting(firm.synchronize()) == []
+    firm.shared["memberships"] = []
+    assert not firm.synchronize().changed and firm.can_log_in("till")
+
+
+def test_password_of_a_disabled_user_is_not_removed(firm: Firm) -> None:
+    firm.shared["roles"].append({"name": "olaf", "login": True})
+    options = {"passwords": {"olaf": "Alder-kiosk-3318"}, **KEY}
+    firm.approve(**options)
+    firm.db.sql("ALTER ROLE olaf NOLOGIN")
+    assert not firm.synchronize(**options).changed
+
+
 def test_leaver_does_not_wait_for_its_retirement(firm: Firm) -> None:
     firm.shared["retirements"] = [{"role": "olaf"}, {"role": "petr"}]
     firm.teams["desk"].remove("olaf")

@@ -60,6 +60,7 @@ class DesiredState(Policy):
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
         declared_removed_users: The ``removed_users`` that have an entry.
+        present_users: The roles that are members of groups with ``manage_logins`` before the plan.
         former_users: The roles that have lost LOGIN by leaving a directory, in an earlier run.
         synchronized: The group and member of each membership that is left to the directory of another task.
         contested: The key and the source location that rule out each other membership of such a directory.
@@ -79,6 +80,7 @@ class DesiredState(Policy):
     removed_users: frozenset[str] = frozenset()
     unrecorded_users: frozenset[str] = frozenset()
     declared_removed_users: frozenset[str] = frozenset()
+    present_users: frozenset[str] = frozenset()
     former_users: frozenset[str] = frozenset()
     synchronized: frozenset[tuple[str, str]] = frozenset()
     contested: Mapping[tuple[str, str], tuple[str, str]] = field(default_factory=dict)

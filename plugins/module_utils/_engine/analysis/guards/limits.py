@@ -24,7 +24,6 @@ from ...model.changes import (
     count_privileges,
 )
 from ...model.desired_state import DesiredState
-from ...model.policy import Policy
 from ...model.roles import Membership
 from ...model.snapshot import Snapshot
 
@@ -134,19 +133,18 @@ def _list_deliberate_memberships(state: Snapshot) -> Iterator[Membership]:
             yield row
 
 
-def find_adopted_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Finding]:
+def find_adopted_roles(plan: Plan, state: Snapshot, policy: DesiredState) -> list[Finding]:
     """Return a problem if existing roles would become the logins of directory users, for the first time or again.
 
     Such a role may belong to an application. And a removed user seems to return whenever the directory hides the
     attributes that lock the account or make it expire.
     """
-    groups = {state.role_oid(name) for name in policy.directory_groups}
-    members = {row.member for row in state.memberships if row.group in groups}
     adopted = set()
     for change in select(plan.changes, AddMember):
-        oid = change.member.oid
-        if policy.manages_login(change.group.name, change.member.name) and oid in state.roles and oid not in members:
-            adopted.add(change.member.name)
+        name = change.member.name
+        is_new_user = policy.manages_login(change.group.name, name) and name not in policy.present_users
+        if is_new_user and change.member.oid in state.roles:
+            adopted.add(name)
     for altered in select(plan.changes, AlterRole):
         if altered.attributes.get("login") and policy.roles[altered.role.name].login_only:
             adopted.add(altered.role.name)

@@ -20,6 +20,7 @@ from ....model.desired_state import DesiredState
 from ....model.policy import DesiredMembership, DesiredRole, GrantEntry, Policy
 from ....model.records import ROLE, Records
 from ....model.snapshot import Snapshot
+from ..filters import is_ignored
 from ..temporary_access import resolve_temporary_memberships
 from .directory_users import make_user
 from .memberships import manages_members
@@ -62,21 +63,21 @@ class DirectorySync:
         If a mapped group is missing, its name may be a slip for another one, so only the removed users lose access.
         """
         whole, directory = self._whole, self._directory
-        recorded_users = {member for group, member in self._recorded if group in directory.directory_groups}
-        members = {member for group, member in self._current if group in directory.directory_groups}
-        leavers = whole.removed_users.intersection(recorded_users | members) - directory.named_members
+        known = {member for group, member in self._current | self._recorded if group in directory.directory_groups}
+        leavers = whole.removed_users.intersection(known) - directory.named_members
         roles = {name: self._set_login(name, login=False) for name in sorted(leavers)}
         withdrawn = {key for key in self._current - whole.memberships.keys() if key[1] in leavers}
         users: dict[str, DesiredRole] = {}
+        given: set[_Pair] = set()
         if not list_missing_groups(directory, self._snapshot):
-            users = self._make_users()
-            roles.update(self._make_groups())
-            withdrawn |= self._select_withdrawn(users.keys() | recorded_users)
-        roles.update(users)
+            listed = self._make_listed_users()
+            users = {**self._make_remaining_users(leavers), **listed}
+            roles.update({**self._make_groups(), **users})
+            given = self._select_given(listed.keys())
+            withdrawn |= self._select_withdrawn(users.keys())
         for name, rotation in rotations.items():
             roles[name] = replace(roles.get(name, rotation), password=rotation.password)
 
-        given = self._select_given(users.keys())
         joining = {member for _group, member in given - self._current}
         temporary = {(each.group, each.member) for each in self._records.open_temporary_access if each.member in users}
         desired = DesiredState(
@@ -96,6 +97,7 @@ class DirectorySync:
             unrecorded_users=whole.unrecorded_users & leavers,
             declared_removed_users=whole.declared_removed_users & leavers,
             former_users=whole.former_users,
+            present_users=whole.present_users.intersection(known.union(member for _group, member in self._recorded)),
             admin_logins=whole.admin_logins,
             expired_roles=whole.expired_roles,
             expired_memberships=whole.expired_memberships - self._current,
@@ -112,7 +114,21 @@ class DirectorySync:
             user = replace(user, attributes={**limits, **user.attributes})
         return replace(user, terminate_sessions=entry.terminate_sessions)
 
-    def _make_users(self) -> dict[str, DesiredRole]:
+    def _make_remaining_users(self, leavers: Set[str]) -> dict[str, DesiredRole]:
+        """Return an entry that changes nothing for each recorded user who is neither removed nor ignored."""
+        users = {}
+        for record in self._records.directory_users:
+            name = record.member
+            oid = self._snapshot.role_oid(name)
+            if record.removed or record.group not in self._directory.directory_groups or oid is None:
+                continue
+            if name not in leavers and not is_ignored(name, self._whole):
+                role = self._snapshot.roles[oid]
+                user = make_user(name, self._whole.member_lists[record.group], role, login=role.login)
+                users[name] = replace(user, login_only=self._whole.roles.get(name, user).login_only)
+        return users
+
+    def _make_listed_users(self) -> dict[str, DesiredRole]:
         """Return an entry for each listed user, except those whose own entry has to be applied first."""
         users = {}
         for group, name in self._directory.memberships:
@@ -169,11 +185,15 @@ class DirectorySync:
 
     def _list_memberships(self, given: Set[_Pair], users: Set[str]) -> dict[_Pair, DesiredMembership]:
         """Return the given memberships, and the users' declared ones, whose records must follow the directory too."""
-        return {
-            key: DesiredMembership(*key, membership.source, from_directory=key in self._directory.memberships)
-            for key, membership in self._whole.memberships.items()
-            if key in given or (key in self._current and membership.member in users)
-        }
+        other_groups = self._whole.directory_groups.keys() - self._directory.directory_groups.keys()
+        memberships = {}
+        for key, membership in self._whole.memberships.items():
+            is_listed = key in self._directory.memberships
+            # The manifest's own lists with manage_logins keep their records themselves.
+            is_foreign = not is_listed and (membership.is_listed or membership.group in other_groups)
+            if key in given or (key in self._current and membership.member in users and not is_foreign):
+                memberships[key] = DesiredMembership(*key, membership.source, from_directory=is_listed)
+        return memberships
 
     def _add_recorded_expiries(self, roles: Mapping[str, DesiredRole]) -> dict[str, DesiredRole]:
         """Return the roles with their approved expiries, which limit their memberships."""

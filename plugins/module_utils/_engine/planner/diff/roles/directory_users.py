@@ -128,6 +128,7 @@ def resolve_directory_users(
             users[role.name] = replace(disabled, terminate_sessions=member_oid in to_terminate)
             warnings += _warn_about_declared_login(entry)
 
+    groups = set(map(snapshot.role_oid, desired.directory_groups))
     sources = {name: users[name].source for name in removed}
     from_directory = {(record.group, record.member) for record in records}
     memberships = {
@@ -144,6 +145,7 @@ def resolve_directory_users(
         # Keep earlier findings: when an applied plan is verified, the removed users are no longer members.
         removed_users=desired.removed_users | removed,
         unrecorded_users=desired.unrecorded_users | unrecorded,
+        present_users=frozenset(snapshot.ref(row.member).name for row in snapshot.memberships if row.group in groups),
         declared_removed_users=frozenset(removed).intersection(desired.roles),
         warnings=tuple(warnings),
     )

@@ -168,6 +168,17 @@ def test_expiry_leaves_no_change_for_the_next_check(firm: Firm, role: str) -> No
     assert not firm.apply(approve=True).failed and "desk" not in firm.list_groups("olaf")
 
 
+def test_plan_that_leaves_the_directory_shows_what_a_leaver_regains(firm: Firm) -> None:
+    firm.shared["roles"].append({**OLAF, "login": False})
+    firm.shared["memberships"] = [{"role": "desk", "members": "olaf"}]
+    firm.teams["desk"].remove("olaf")
+    firm.synchronize()
+    firm.shared["memberships"].append({"role": ["staff", "desk", "pay"], "manage_logins": False})
+    result = firm.apply(approve=True)
+    assert any("deleted the records of directory users in staff: ines, olaf, petr" in line for line in result.summary)
+    assert firm.list_groups("olaf") == {"desk"} and firm.check_drift() == ""
+
+
 @pytest.mark.smoke
 def test_manifest_alone_decides_after_leaving_the_directory(firm: Firm) -> None:
     guide = (CHECKOUT / "docs" / "how-to/ldap.md").read_text(encoding="utf-8")

@@ -74,7 +74,7 @@ def _count_synchronized(removals: Sequence[RemoveMember]) -> str:
     memberships = {(each.group.name, each.member.name) for each in removals}
     groups = shorten(join_roles(sorted({group for group, _member in memberships})), _LONGEST_ROW)
     count = format_count(len(memberships), "membership")
-    return f"skipped: {count} left to a directory, in {groups}. If its sync has ended, give them manage_logins: false."
+    return f"skipped: {count} left to a directory, in {groups} (manage_logins: false would take them back)"
 
 
 def _limit(rows: list[Row], return_value: str, *, complete: bool) -> list[Row]:

@@ -308,11 +308,14 @@ def _describe_temporary_update(change: ShortenTemporaryAccess | CloseTemporaryAc
 
 
 def _describe_directory_users(changes: Sequence[StateChange]) -> Iterator[_Description]:
-    users_by_phrase: dict[str, list[str]] = defaultdict(list)
+    users_by_phrase: dict[tuple[str, str], list[str]] = defaultdict(list)
     for added in select(changes, AddDirectoryUser):
-        users_by_phrase[f"directory users in {quote_role(added.group)}"].append(added.member)
+        users_by_phrase["record", f"directory users in {quote_role(added.group)}"].append(added.member)
     for removed in select(changes, RemoveDirectoryUser):
-        record = removed.record
-        users_by_phrase[f"directory users as removed from {quote_role(record.group)}"].append(record.member)
-    for phrase, users in users_by_phrase.items():
-        yield _Description("directory_user", users, "record", f"{phrase}: {join_roles(users)}")
+        group, member = quote_role(removed.record.group), removed.record.member
+        if removed.disabled:
+            users_by_phrase["record", f"directory users as removed from {group}"].append(member)
+        else:
+            users_by_phrase["delete", f"the records of directory users in {group}"].append(member)
+    for (verb, phrase), users in users_by_phrase.items():
+        yield _Description("directory_user", users, verb, f"{phrase}: {join_roles(users)}")

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from ..common.display_names import format_count
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
-from ..model.changes import AddMember, Change, RemoveMember, RoleChange
+from ..model.changes import AddMember, AlterRole, Change, CreateRole, RemoveMember
 from ..model.policy import Policy
 from ..output.outcome import Outcome
 from ..planner.diff.roles.directory_sync import list_missing_groups
@@ -50,7 +50,7 @@ def warn_about_waiting_changes(
     warnings = []
     if count := _count_changes(whole, own):
         message = f"{format_count(count, 'other change')} {'waits' if count == 1 else 'wait'} for an apply"
-        hint = "To review and apply them, run the sync with plan, first in check mode."
+        hint = "Plan and apply the manifest as usual. If the count stays, run the sync with plan, first in check mode."
         warnings.append(Finding.warning("changes_waiting", message, hint=hint))
     errors = [] if failure is None else list(failure.as_problems())
     errors += [each for each in findings if each.code in ("database_missing", "database_unplanned")]
@@ -63,7 +63,7 @@ def warn_about_waiting_changes(
 
 def _count_changes(whole: Sequence[Outcome], own: Sequence[Outcome]) -> int:
     """Return how many statements and state changes need approval, apart from those of the sync."""
-    own_changes = {_identify(change) for outcome in own for change in outcome.plan.changes}
+    own_changes = {_identify(change) for outcome in own for change in outcome.plan.changes} - {()}
     own_records = {key for outcome in own for key in list_state_to_approve(outcome.plan.state_changes)}
     count = 0
     for outcome in whole:
@@ -78,4 +78,6 @@ def _identify(change: Change) -> tuple[str, ...]:
     """Return a key for a change to a role or a membership that does not depend on the placeholder OID of a new role."""
     if isinstance(change, (AddMember, RemoveMember)):
         return change.result_name, change.group.name, change.member.name
-    return (change.result_name, change.role.name) if isinstance(change, RoleChange) else ()
+    if isinstance(change, (AlterRole, CreateRole)):
+        return change.result_name, change.role.name, *sorted(change.attributes)
+    return ()

@@ -49,8 +49,8 @@ def defer_to_other_directories(desired: DesiredState, records: Sequence[Director
         else:
             synchronized.add(key)
 
-    former = desired.former_users - own_users
-    lost = {(record.group, record.member) for record in others if record.removed}
+    lost = {(each.group, each.member) for each in others if each.removed and each.group not in desired.released_groups}
+    former = desired.former_users.intersection(member for _group, member in lost)
     memberships = {}
     for key, membership in desired.memberships.items():
         entry = desired.roles.get(membership.member)

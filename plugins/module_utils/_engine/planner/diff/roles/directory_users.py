@@ -183,7 +183,9 @@ def _warn_about_declared_login(entry: DesiredRole | None) -> list[Finding]:
     if entry is None or not entry.attributes.get("login"):
         return []
     message = f'role "{entry.name}" has left the directory, and is disabled despite {entry.source}'
-    hint = "Delete the entry, or give it login: false. Until then, an apply stops at a guard."
+    hint = (
+        "Delete its memberships, and delete the entry or give it login: false. Until then, an apply stops at a guard."
+    )
     return [Finding.warning("removed_user_declared", message, roles=[entry.name], hint=hint)]
 
 

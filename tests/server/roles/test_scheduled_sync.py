@@ -209,6 +209,17 @@ def test_password_of_a_disabled_user_is_not_removed(firm: Firm) -> None:
     assert not firm.synchronize(**options).changed
 
 
+def test_entry_that_repeats_a_membership_decides_only_its_options(firm: Firm) -> None:
+    firm.shared["memberships"] = [
+        {"role": ["staff", "pay"], "members": {"name": "uma", "admin": True}},
+        {"role": "desk", "members": {"name": "uma", "until": SOON}},
+    ]
+    firm.teams = {"desk": ["ines", "olaf", "uma"], "pay": ["petr", "uma"]}
+    assert not firm.sync().failed and not firm.sync().changed
+    assert firm.can_log_in("uma") and firm.list_groups("uma") == {"pay", "staff"}
+    assert not firm.db.query("SELECT FROM pg_auth_members WHERE member = 'uma'::regrole AND admin_option")
+
+
 def test_leaver_does_not_wait_for_its_retirement(firm: Firm) -> None:
     firm.shared["retirements"] = [{"role": "olaf"}, {"role": "petr"}]
     firm.teams["desk"].remove("olaf")

@@ -135,7 +135,7 @@ class DirectorySync:
             membership = self._whole.memberships.get((group, name))
             if membership is None or group not in self._directory.directory_groups or name in self._expired:
                 continue
-            is_member = membership.from_directory or (group, name) in self._current
+            is_member = (group, name) in self._current or self._is_given(membership)
             if not (is_member and self._whole.manages_login(group, name)):
                 continue
             entry = self._whole.roles[name]
@@ -160,15 +160,22 @@ class DirectorySync:
         return groups
 
     def _select_given(self, users: Set[str]) -> set[_Pair]:
-        """Return the memberships that the directory gives, and that no entry overrides or rules out."""
+        """Return the memberships that the directory gives, and that no entry restricts or rules out."""
         given = set()
         for group, member in self._directory.memberships:
             membership = self._whole.memberships.get((group, member))
-            if membership is None or not membership.from_directory or member not in users or group in self._expired:
+            if membership is None or not self._is_given(membership) or member not in users or group in self._expired:
                 continue
             if (group, member) in self._current or not self._whole.roles[member].login_disabled:
                 given.add((group, member))
         return given
+
+    def _is_given(self, membership: DesiredMembership) -> bool:
+        """Return whether a listed membership is the sync's. An entry that repeats it decides only its options."""
+        if membership.from_directory:
+            return True
+        is_restricted = membership.until is not None or False in (membership.inherit, membership.set)
+        return not is_restricted and (membership.group, membership.member) not in self._current
 
     def _select_withdrawn(self, users: Set[str]) -> set[_Pair]:
         """Return the memberships of present and former users that neither the directory nor the manifest lists."""

@@ -361,6 +361,7 @@ def test_every_reason_is_tested() -> None:
     alone = {"automatic_membership", "dangling_grantee", "self_protection", "object_missing", "global_default"}
     alone.add("secret_setting")  # test_complete.py
     alone.add("new_partition")  # test_new_partitions.py
+    alone.add("directory")  # test_directory_records.py
     alone.add("public_has_it")  # test_objects_outside_schemas.py
     alone.add("external")  # test_external_roles.py
     # test_filters.py covers this one. Shared objects become managed only through other tools' files.

@@ -164,6 +164,7 @@ SERVICES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES.values(), ids=SERVICES)
 def test_every_mixture_reaches_the_same_server_as_libpq(lab: Lab, service: str) -> None:
     mixtures = itertools.product(

@@ -168,6 +168,7 @@ def unvisited(tmp_path: Path) -> Iterator[dict[str, Any]]:
             listener.accept()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("playbook", CONNECTING)
 def test_each_undefined_reference_fails_the_playbook(
     db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str

@@ -324,6 +324,7 @@ def declare_builder(how: str, until: str) -> dict[str, Any]:
     return {**MANAGED, "roles": [ann, editors], "grants": [own, select_entry("ben", "*", privileges="INSERT")]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("creates", [True, False], ids=["owner", "no owner"])
 @pytest.mark.parametrize("how", ["own login", "own grant", "login", "grant", "group", "membership"])
 def test_only_an_owner_keeps_the_usage_for_its_foreign_keys(

@@ -125,6 +125,7 @@ def test_guard_of_the_directory_is_approved_without_the_rest(firm: Firm) -> None
     assert not firm.can_log_in("olaf") and not firm.can_read("uma", "wages")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("group", "hint"), [("audit", "Apply the manifest first"), ("dsek", "Correct ldap_groups")])
 def test_missing_group_delays_everything_but_removals(firm: Firm, group: str, hint: str) -> None:
     firm.shared["roles"].append({"name": "audit"})
@@ -173,6 +174,7 @@ def test_user_who_is_disabled_in_an_incident_stays_so_and_delays_nobody(firm: Fi
     assert firm.synchronize().findings == []
 
 
+@pytest.mark.slow
 def test_ignored_user_keeps_its_login_and_delays_nobody(any_firm: Firm) -> None:
     firm = any_firm
     firm.shared["roles"].append({"name": "olaf", "login": True})

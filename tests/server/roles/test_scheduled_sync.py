@@ -222,6 +222,16 @@ def test_entry_that_repeats_a_membership_decides_only_its_options(firm: Firm) ->
     assert not firm.db.query("SELECT FROM pg_auth_members WHERE member = 'uma'::regrole AND admin_option")
 
 
+def test_sync_that_stops_at_a_guard_keeps_a_leavers_password(firm: Firm) -> None:
+    firm.shared["roles"].append({"name": "olaf", "login": True})
+    options = {"passwords": {"olaf": "Alder-kiosk-3318"}, **KEY}
+    firm.approve(**options)
+    firm.db.sql("CREATE ROLE webshop LOGIN")
+    firm.teams["desk"] = ["ines", "webshop"]
+    assert "PASSWORD" not in str(firm.sync(check=True, **options).sql)
+    assert firm.sync(**options).sql == ['ALTER ROLE "olaf" NOLOGIN']
+
+
 def test_leaver_does_not_wait_for_its_retirement(firm: Firm) -> None:
     firm.shared["retirements"] = [{"role": "olaf"}, {"role": "petr"}]
     firm.teams["desk"].remove("olaf")

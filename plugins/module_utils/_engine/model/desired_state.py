@@ -64,7 +64,8 @@ class DesiredState(Policy):
         former_users: The roles that have lost LOGIN by leaving a directory, in an earlier run.
         synchronized: The group and member of each membership that is left to the directory of another task.
         contested: The key and the source location that rule out each other membership of such a directory.
-        only_memberships: For a scheduled sync, the memberships that the plan may change. It then changes no objects.
+        only_memberships: For a plan that only follows a directory, the memberships that it may change. It then changes
+            no objects, and removes no password.
         admin_logins: The role whose authority the run uses, and the owners of the state store. The latter identify
             the usual admin login to a superuser or a reviewer.
         expired_roles: The roles that have expired, whether the manifest declares or only names them.

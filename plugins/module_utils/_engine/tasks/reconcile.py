@@ -124,7 +124,7 @@ class ReconcileTask(WritingTask):
 
     def _require_fingerprint_key(self) -> None:
         """Raise Failure if check mode could not compare the passwords, and list the other prerequisites with it."""
-        outcomes = [run.main for run in self.runs if run.main is not None and run.main.verdict.problems]
+        outcomes = [each for each in self._list_main_outcomes() if each.verdict.problems]
         if not any(problem.code == FINGERPRINT_KEY_MISSING for each in outcomes for problem in each.verdict.problems):
             return
         problems = [problem for outcome in outcomes for problem in outcome.verdict.problems]

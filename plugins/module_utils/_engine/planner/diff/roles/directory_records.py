@@ -21,8 +21,8 @@ from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, State
 
 def find_former_users(snapshot: Snapshot, records: Sequence[DirectoryUser]) -> frozenset[str]:
     """Return the roles that have lost LOGIN by leaving a directory, and have not been enabled since."""
-    disabled = {role.name for role in snapshot.roles.values() if not role.login}
-    return frozenset(record.member for record in records if record.removed and record.member in disabled)
+    removed = {record.member for record in records if record.removed}
+    return frozenset(role.name for role in snapshot.roles.values() if role.name in removed and not role.login)
 
 
 def defer_to_other_directories(desired: DesiredState, records: Sequence[DirectoryUser]) -> DesiredState:
@@ -30,10 +30,10 @@ def defer_to_other_directories(desired: DesiredState, records: Sequence[Director
 
     It leaves them their memberships unless an entry rules those out, and returns none to a user who has been removed.
     """
+    if not records:
+        return desired
     own_users = _find_own_users(desired, records)
     others = [record for record in records if record.member not in own_users]
-    if not others:
-        return desired
     # The exclusive list of one directory says nothing against the users of another.
     exclusive = desired.exclusive_groups - {each.group for each in desired.memberships.values() if each.is_listed}
     synchronized = set()
@@ -86,6 +86,8 @@ def plan_directory_users(
         after: The snapshot after them.
         records: The recorded memberships.
     """
+    if not (desired.directory_groups or records):
+        return []
     listed = _list_from_directory(desired)
     by_membership = group_by(records, lambda record: (record.group, record.member))
     added = []

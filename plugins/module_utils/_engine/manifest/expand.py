@@ -54,7 +54,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         role = _generate_role(declared, binding, profile_names)
         if role is not None:
             declared.add_role(role)
-            grants += _generate_grants(declared.profiles[binding.profile], binding.schema, role.name)
+            grants += _generate_grants(declared.profiles[binding.profile], binding, role.name)
             defaults += _generate_default_privileges(declared, binding, schemas[binding.schema], role.name)
 
     _check_missing_owners(declared)
@@ -156,14 +156,14 @@ def _check_generated_name(name: str) -> None:
     check_declared_role(name)
 
 
-def _generate_grants(profile: Profile, schema: str, role: str) -> list[GrantEntry]:
+def _generate_grants(profile: Profile, binding: Binding, role: str) -> list[GrantEntry]:
     grants = []
     for template in profile.grants:
-        grant = replace(template, roles=(role,), source=f"{template.source} for {role}")
+        grant = replace(template, roles=(role,), source=f"{template.source} for {role}", profile=binding.profile)
         if KINDS[grant.kind].in_schema:
-            grants.append(replace(grant, schema=schema))
+            grants.append(replace(grant, schema=binding.schema))
         else:
-            grants.append(replace(grant, schema=None, name=schema))
+            grants.append(replace(grant, schema=None, name=binding.schema))
     return grants
 
 

@@ -222,7 +222,7 @@ class _Signs:
         history = self._histories.get(member.item.oid)
         if history is None:
             # Only a relation shows whether it was renamed.
-            is_certain = entry.is_absent and not (entry.from_schema_pattern or is_pattern(name))
+            is_certain = entry.is_absent and not (entry.schema_pattern or is_pattern(name))
             return is_certain and self._find_oldest(name) is None
         # A pattern can be a precaution that never matched, so the name of a key outweighs it.
         if not history.was_renamed or (is_pattern(name) and history.original_names - {member.item.name}):

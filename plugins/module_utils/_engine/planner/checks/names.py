@@ -120,7 +120,7 @@ def _check_objects(
     named = {schema: {str(entry.name) for entry in own} - {"*"} for schema, own in by_schema.items()}
     for (source, schema), own in group_by(entries, lambda entry: (entry.source, str(entry.schema))).items():
         first = own[0]
-        may_be_missing = first.if_exists or first.from_schema_pattern
+        may_be_missing = first.if_exists or first.schema_pattern is not None
         optional = [entry for entry in own if entry.name != "*" and (may_be_missing or is_pattern(entry.name))]
         if optional or first.excepted:
             existing = find_existing(schema, frozenset(kind for entry in own for kind in entry.kinds))

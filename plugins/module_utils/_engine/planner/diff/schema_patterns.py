@@ -199,7 +199,7 @@ class _PatternExpander:
             if entry.kind == "schema":
                 yield replace(entry, roles=roles, name=schema)
             else:
-                yield replace(entry, roles=roles, schema=schema, from_schema_pattern=True)
+                yield replace(entry, roles=roles, schema=schema, schema_pattern=pattern)
 
     def _get_role_name(self, role: str, schema: str) -> str:
         if role in self._generated:

@@ -122,7 +122,7 @@ def test_entries_apply_to_matching_managed_schemas() -> None:
             "default_privileges": [default("o", "*", "table", "a", "SELECT")],
         }
     )
-    assert [(found.schema, found.name, found.from_schema_pattern) for found in policy.grants] == [
+    assert [(found.schema, found.name, bool(found.schema_pattern)) for found in policy.grants] == [
         ("tenant_2", "t", True),
         ("tenant_3", "t", True),
     ]

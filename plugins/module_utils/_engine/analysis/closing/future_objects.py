@@ -4,26 +4,30 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the default privileges that will open future objects despite ``state: absent`` or ``exclusive: true``."""
+"""Find the default privileges that will open future objects despite a closing entry or ``future: false``."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import product
 from typing import NamedTuple
 
-from ...access.grants import Grants
+from ...access.grants import TABLE_KINDS, Grants
 from ...access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, split_roles
 from ...common.grouping import group_by
 from ...common.privileges import KINDS, PUBLIC_OID
 from ...common.yaml_text import format_value
 from ...model.acl import Acl
 from ...model.desired_state import DesiredState
-from ...model.policy import DefaultPrivilegeEntry
+from ...model.policy import DefaultPrivilegeEntry, GrantEntry
 from ...model.prediction.defaults import Layer, read_layers
+from ...model.snapshot import Snapshot
 from ...planner.diff.privileges.binding import expand_privileges, find_grantee
 from ...planner.diff.scope import Scope, owns_for_provider
 from .openings import Opening, Openings, Sides, Status
 from .rules import ABSENT, EXCLUSIVE, ClosingRules
+
+_POSTPONED = "future: false"
 
 
 class _Closed(NamedTuple):
@@ -33,6 +37,7 @@ class _Closed(NamedTuple):
         role: The role that must not have it, or None if it is exclusive.
         schema: The objects' schema, or None for global default privileges.
         creator: The role that creates them, or None for any role.
+        postponing: The entry, if it only postpones its grant with ``future: false``, so that an apply can check it.
     """
 
     source: str
@@ -41,6 +46,7 @@ class _Closed(NamedTuple):
     kind: str
     schema: str | None
     creator: str | None
+    postponing: GrantEntry | None = None
 
 
 def _list_closed(desired: DesiredState, version: int) -> Iterator[_Closed]:
@@ -53,6 +59,31 @@ def _list_closed(desired: DesiredState, version: int) -> Iterator[_Closed]:
         if not (each.present or each.expired or each.implied or each.without_implied):
             for privilege in sorted(expand_privileges(each.privileges, each.kind, version)):
                 yield _Closed(each.source, each.role, privilege, each.kind, each.schema, each.owner)
+
+
+def _list_postponed(desired: DesiredState, state: Snapshot) -> Iterator[_Closed]:
+    """Yield the privileges that ``future: false`` postpones beside ``state: absent`` for the same role and schema."""
+    version = state.server.version
+    members = {
+        (state.schemas[group.schema].name, item.name)
+        for group in state.groups
+        if group.extension and group.schema is not None and group.kind in TABLE_KINDS
+        for item in group.members.objects()
+    }
+    # No pattern grants the members of an extension, so closing one takes nothing out of a pattern.
+    closing = [each for each in desired.grants if each.is_absent and each.kind in TABLE_KINDS]
+    absent = {
+        (role, entry.schema, privilege)
+        for entry in closing
+        if (entry.schema, entry.name) not in members
+        for privilege in expand_privileges(entry.privileges, entry.kind, version)
+        for role in entry.roles
+    }
+    for entry in desired.grants if absent else ():
+        if entry.present and entry.future is False and entry.can_cover_future and entry.kind == "table":
+            for role, privilege in product(entry.roles, sorted(expand_privileges(entry.privileges, "table", version))):
+                if (role, entry.schema, privilege) in absent:
+                    yield _Closed(entry.source, role, privilege, "table", entry.schema, None, entry)
 
 
 class FutureOpenings:
@@ -77,7 +108,8 @@ class FutureOpenings:
 
     def search(self) -> None:
         """Check the default privileges that apply to the objects of each closing entry."""
-        for closed in _list_closed(self._rules.desired, self._after.state.server.version):
+        desired, state = self._rules.desired, self._after.state
+        for closed in (*_list_closed(desired, state.server.version), *_list_postponed(desired, state)):
             for schema in dict.fromkeys((closed.schema, None)):
                 for layer in self._by_location.get((schema, closed.kind), ()):
                     if self._applies(closed, layer):
@@ -114,10 +146,10 @@ class FutureOpenings:
                 users &= 0 if holder & rules.overridden else PUBLIC_BIT | rules.after.roles.logins | holder
             else:
                 users &= self._find_role(closed.role)
-                if users and self._has_other_purpose(closed, users, holder):
+                if users and not closed.postponing and self._has_other_purpose(closed, users, holder):
                     status = Status.ACCEPTED
             if users:
-                key = EXCLUSIVE if closed.role is None else ABSENT
+                key = EXCLUSIVE if closed.role is None else _POSTPONED if closed.postponing else ABSENT
                 hint = self._advise(closed, layer, holder)
                 opening = Opening(closed.source, key, status, users, holder, ", from a default privilege", hint)
                 self._openings.add(opening, had_access, closed.privilege, [label])
@@ -153,12 +185,19 @@ class FutureOpenings:
         revoke = {"role": self._after.roles.get_name(holder), "privileges": closed.privilege, "on_type": kind}
         entry = {
             "owner": self._after.state.ref(creator).name,
-            "schema": schema,
+            "schema": (closed.postponing and closed.postponing.schema_pattern) or schema,
             "grant": [{**revoke, "state": "absent"}],
         }
         if schema is None:
             del entry["schema"]
         to_accept = "set future: false on this entry" if closed.creator is None else "delete this entry"
+        if closed.postponing:
+            where = "all schemas" if schema is None else f'schema "{schema}"'
+            return (
+                f'The default privileges of "{entry["owner"]}" in {where} open each new table before any apply. '
+                f"To remove this one, add to default_privileges: {format_value(entry)}. "
+                "To accept the access, set future: true on this entry."
+            )
         return f"Add to default_privileges: {format_value(entry)}. To accept the access, {to_accept}."
 
 

@@ -107,7 +107,7 @@ class ClosingRules(NamedTuple):
         advice = f'Add an entry for "{name}" with state: absent and the same privileges, objects and columns'
         if from_pattern:
             advice = (
-                f'List the objects under except in the entry with the pattern for "{name}", which then needs future'
+                f'List the objects under except in the entry with the pattern for "{name}", and set future: false there'
             )
         elif holder & self.predefined:
             advice = END_MEMBERSHIP

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import psycopg
@@ -52,10 +53,15 @@ def find_guards(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -
     return result.find_findings("unsafe_plan")
 
 
-def list_offered(findings: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return the entries that the hints of some findings offer."""
-    hints = [finding["hint"] or "" for finding in findings]
-    return [yaml.safe_load(hint.partition("add to grants: ")[2]) for hint in hints if "add to grants: " in hint]
+def list_offered(findings: list[dict[str, Any]], position: int = 0) -> list[dict[str, Any]]:
+    """Return the first entry that the hint of each finding offers, or that at another position."""
+    offers = [re.findall(r"add to [^{}]*: (\{.*?\})(?:\. To |$)", finding["hint"] or "") for finding in findings]
+    return [yaml.safe_load(entries[position]) for entries in offers if entries]
+
+
+def add_entries(manifest: dict[str, Any], entries: list[dict[str, Any]]) -> dict[str, Any]:
+    """Return a manifest with further entries under grants."""
+    return {**manifest, "grants": [*manifest["grants"], *entries]}
 
 
 def list_guarded(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[str]:

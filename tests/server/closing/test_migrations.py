@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tests.support.closing import as_owner, can, find_guards, is_green, list_offered
+from tests.support.closing import add_entries, as_owner, can, find_guards, is_green, list_offered
 from tests.support.harness import Database
 from tests.support.state_store import AdminLogin, create_shop, select_entry
 
@@ -32,6 +32,8 @@ def hide(table: str = "wages", columns: Any = "pay", **more: Any) -> list[dict[s
 
 
 ABSENT = [EVERYTHING, select_entry("ann", "wages", state="absent", if_exists=True)]
+
+IN_OLD = {**EVERYTHING, "object": {**EVERYTHING["object"], "schema": "old"}}
 
 
 class Case(NamedTuple):
@@ -76,7 +78,18 @@ OPENINGS = {
     "renamed, with its sequence": Case(
         "CREATE TABLE s.wage_bands (); CREATE TABLE s.wages (id serial)", all_except("wage*"), [RENAME], "* FROM s.staff"
     ),
-    "newest table renamed out of a pattern": Case(WAGES, all_except("wage*"), [RENAME], "* FROM s.staff"),
+    "moved to another schema": Case(f"{WAGES}; CREATE SCHEMA old", [*ABSENT, IN_OLD], [RENAME, "ALTER TABLE s.staff SET SCHEMA old"], "* FROM old.staff"),
+    "moved out of a pattern": Case(f"{WAGES}; CREATE SCHEMA old", [*all_except("wage*"), IN_OLD], ["ALTER TABLE s.wages SET SCHEMA old"], "* FROM old.wages"),
+    "copied to another schema": Case(f"{WAGES}; CREATE SCHEMA old", [*ABSENT, IN_OLD], ["CREATE TABLE old.wages AS TABLE s.wages"], "* FROM old.wages"),
+    "swapped, with listed columns": Case(
+        WAGES, [*all_except("wages"), select_entry("ann", "wages", columns="year", if_exists=True)], [f"{RENAME}; {WAGES}"], "pay FROM s.staff"
+    ),
+    "parent renamed": Case(f"{PARTITIONED}; {PARTITION}", ABSENT, [RENAME], "* FROM s.y1"),
+    "renamed and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", ABSENT, [f"{RENAME}; RESET ROLE; GRANT CREATE ON SCHEMA s TO editors; GRANT editors TO owner; ALTER TABLE s.staff OWNER TO editors"], "* FROM s.staff"),
+    "new column with the hidden name in it": Case(WAGES, hide(), ['ALTER TABLE s.wages ADD "netPay2" int, ADD payday date'], '"netPay2" FROM s.wages'),
+    "last column renamed after another was dropped": Case(
+        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x", hide(if_exists=True), ["ALTER TABLE s.wages RENAME pay TO sum"], "sum FROM s.wages"
+    ),
     "newest table renamed": Case(WAGES, ABSENT, [RENAME], "* FROM s.staff"),
     "renamed for a successor": Case(WAGES, all_except("wages"), [f"{RENAME}; CREATE TABLE s.wages (id int)"], "* FROM s.staff"),
     "renamed behind a view": Case(WAGES, hide(), [f"{RENAME}; CREATE VIEW s.wages AS TABLE s.staff"], "pay FROM s.staff"),
@@ -99,8 +112,8 @@ OPENINGS = {
         "sum FROM s.wages",
     ),
     "last one of two columns renamed": Case(
-        "CREATE TABLE s.wages (year int, note text, pay int)",
-        hide("wages", ["pay", "note"], if_exists=True),
+        "CREATE TABLE s.wages (year int, memo text, pay int)",
+        hide("wages", ["pay", "memo"], if_exists=True),
         ["ALTER TABLE s.wages RENAME pay TO sum"],
         "sum FROM s.wages",
     ),
@@ -123,6 +136,16 @@ HARMLESS = {
     ),
     "new column": Case(WAGES, hide(), ["ALTER TABLE s.wages ADD more int"], "more FROM s.wages"),
     "hidden column dropped": Case(WAGES, hide(if_exists=True), ["ALTER TABLE s.wages DROP pay"], "* FROM s.wages"),
+    "new column after a hidden one was dropped": Case(
+        WAGES, hide("wages", ["pay", "year"], if_exists=True), ["ALTER TABLE s.wages ADD id int", "", "ALTER TABLE s.wages DROP pay", "", "ALTER TABLE s.wages ADD more int"], "more FROM s.wages"
+    ),
+    "new column as the only hidden one is dropped": Case(WAGES, hide("*", if_exists=True), ["ALTER TABLE s.wages DROP pay, ADD more int"], "more FROM s.wages"),
+    "table without a key swapped beside an unused pattern": Case(
+        WAGES, all_except("tmp_*"), ["CREATE TABLE s.new (LIKE s.wages)", "DROP TABLE s.wages; ALTER TABLE s.new RENAME TO wages"], "* FROM s.wages"
+    ),
+    "reduced copy of a closed table": Case(
+        "CREATE TABLE s.wages (a int, b int, pay int)", ABSENT, ["CREATE TABLE s.wages_masked AS SELECT a, b FROM s.wages"], "* FROM s.wages_masked"
+    ),
     "open table renamed": Case(WAGES, hide(), ["ALTER TABLE s.t RENAME TO renamed"], "* FROM s.renamed"),
     "open table rebuilt": Case(
         WAGES, ABSENT, ["CREATE TABLE s.new (LIKE s.t)", "DROP TABLE s.t; ALTER TABLE s.new RENAME TO t"], "* FROM s.t"
@@ -158,13 +181,16 @@ def migrate(db: Database, admin: dict[str, Any], case: Case, *, is_listed: bool)
     return manifest
 
 
-@pytest.mark.parametrize("is_listed", [False, True], ids=["unlisted", "listed"])
+@pytest.mark.parametrize(
+    "is_listed", [pytest.param(False, marks=pytest.mark.slow(ci=False)), True], ids=["unlisted", "listed"]
+)
 @pytest.mark.parametrize("name", OPENINGS)
 def test_closed_data_stays_closed(db: Database, admin: dict[str, Any], name: str, is_listed: bool) -> None:
     manifest = migrate(db, admin, OPENINGS[name], is_listed=is_listed)
     query = f"SELECT {OPENINGS[name].query}"
     guards = find_guards(db, manifest, admin)
-    assert all("may have been closed until a migration" in guard["message"] for guard in guards)
+    reasons = ("may have been closed until a migration", "has the same name as a hidden column")
+    assert all(any(reason in guard["message"] for reason in reasons) for guard in guards)
     assert not can(db, "ann", query)
     manifest["grants"] = manifest["grants"] + list_offered(guards)
     db.converge(manifest, **admin)
@@ -179,6 +205,42 @@ def test_ordinary_migration_needs_no_approval(db: Database, admin: dict[str, Any
     assert can(db, "ann", f"SELECT {HARMLESS[name].query}")
 
 
+def test_closed_table_that_is_swapped_under_future_true_stays_closed(db: Database, admin: dict[str, Any]) -> None:
+    swap = f"CREATE TABLE s.new (LIKE s.wages); {RENAME}; ALTER TABLE s.new RENAME TO wages"
+    manifest = migrate(db, admin, Case(WAGES, all_except("wages", future=True), [swap], ""), is_listed=True)
+    (guard,) = find_guards(db, manifest, admin)
+    assert guard["objects"] == ["s.staff"]
+    assert "set future: false on grants[0]" in guard["hint"]
+
+
+def test_entry_that_names_a_twin_lets_every_rebuild_pass(db: Database, admin: dict[str, Any]) -> None:
+    rebuild = "DROP TABLE IF EXISTS s.twin; CREATE TABLE s.twin AS TABLE s.wages"
+    manifest = migrate(db, admin, Case(WAGES, all_except("wage*"), [rebuild], ""), is_listed=True)
+    manifest = add_entries(manifest, list_offered(find_guards(db, manifest, admin), 1))
+    for _night in range(2):
+        db.converge(manifest, **admin)
+        assert can(db, "ann", "TABLE s.twin") and not can(db, "ann", "TABLE s.wages")
+        as_owner(db, rebuild)
+    as_owner(db, "CREATE TABLE s.copy AS TABLE s.wages")
+    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.copy"]]
+
+
+def test_entries_for_a_column_cover_no_other(db: Database, admin: dict[str, Any]) -> None:
+    case = Case(WAGES, hide(), ["ALTER TABLE s.wages ADD pay_day date, ADD payer text"], "")
+    manifest = migrate(db, admin, case, is_listed=True)
+    guards = find_guards(db, manifest, admin)
+    for position, is_granted in enumerate([False, True]):
+        db.converge(add_entries(manifest, list_offered(guards, position)), **admin)
+        assert can(db, "ann", "SELECT pay_day FROM s.wages") == is_granted
+        assert can(db, "ann", "SELECT payer FROM s.wages") and not can(db, "ann", "SELECT pay FROM s.wages")
+
+
+def test_key_tells_the_renamed_closed_table_from_a_swapped_one(db: Database, admin: dict[str, Any]) -> None:
+    swap = ["CREATE TABLE s.new (x int)", "DROP TABLE s.u; ALTER TABLE s.new RENAME TO u"]
+    manifest = migrate(db, admin, Case("CREATE TABLE s.wages (id serial)", ABSENT, [RENAME, *swap], ""), is_listed=True)
+    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.staff"]]
+
+
 @pytest.mark.each_version
 @pytest.mark.parametrize("kind", ["TABLE", "VIEW"])
 def test_rename_is_told_from_a_creation(db: Database, admin: dict[str, Any], kind: str) -> None:
@@ -187,12 +249,36 @@ def test_rename_is_told_from_a_creation(db: Database, admin: dict[str, Any], kin
     assert guard["objects"] == ["s.staff"]
 
 
-def test_deleting_a_closing_entry_needs_at_most_one_approval(db: Database, admin: dict[str, Any]) -> None:
-    db.converge({"grants": [*hide("t", "note"), *all_except("x*")]}, **admin)
-    assert [guard["objects"] for guard in find_guards(db, {"grants": all_except("x*")}, admin)] == [["s.t"]]
-    db.converge({"grants": all_except("x*")}, approve=True, **admin)
-    as_owner(db, WAGES)
-    db.converge({"grants": all_except("x*")}, **admin)
+def test_opening_closed_data_without_a_migration_needs_no_approval(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE TABLE s.wages (pay int, note text, year int); ALTER TABLE s.wages OWNER TO owner")
+    db.sql("CREATE TABLE s.x (a int, b int); ALTER TABLE s.x OWNER TO owner")
+    as_owner(db, "CREATE TABLE s.newer ()")
+    for columns, excepted in [(["pay", "year"], ["x", "u"]), (["year"], ["u"]), (["other"], ["u"])]:
+        hiding = select_entry("ann", "*", columns=columns, state="absent", if_exists=True)
+        db.converge({"grants": [*all_except(*excepted), hiding]}, **admin)
+    assert can(db, "ann", "TABLE s.wages", "TABLE s.x")
+
+
+def test_first_hiding_needs_no_approval_if_the_role_lacked_the_schema(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "CREATE TABLE s.wages (pay int, pay_day int)", "GRANT SELECT ON s.t, s.wages TO ann")
+    as_owner(db, "REVOKE USAGE ON SCHEMA s FROM ann")
+    db.converge({"grants": hide()}, **admin)
+    assert can(db, "ann", "SELECT pay_day FROM s.wages")
+
+
+def test_twin_of_each_tenant_stops_neither_a_new_tenant_nor_stays_open(db: Database) -> None:
+    tenant = "CREATE SCHEMA {} CREATE TABLE wages (a int, b int) CREATE TABLE twin (a int, b int)"
+    db.sql("CREATE ROLE ann LOGIN", tenant.format("firm_a"))
+    grants = [{**entry, "object": {**entry["object"], "schema": "firm_*"}} for entry in ABSENT]
+    manifest = {"schemas": [{"name": "firm_*"}], "grants": grants}
+    db.converge(manifest)
+    db.sql(tenant.format("firm_b"))
+    db.converge(manifest)
+    db.sql("CREATE TABLE firm_a.copy (LIKE firm_a.wages); CREATE TABLE firm_b.copy (LIKE firm_a.wages)")
+    (entry,) = list_offered(find_guards(db, manifest, {}))
+    db.sql(tenant.format("firm_c") + " CREATE TABLE copy (a int, b int)")
+    db.converge(add_entries(manifest, [entry]))
+    assert can(db, "ann", "TABLE firm_c.twin") and not can(db, "ann", "TABLE firm_c.copy")
 
 
 def test_first_apply_beside_grants_by_hand_needs_no_approval(db: Database, admin: dict[str, Any]) -> None:

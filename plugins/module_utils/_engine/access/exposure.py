@@ -141,6 +141,11 @@ class Exposures:
         free = restriction.exempt | roles.reach(IMMEDIATE, relation.group.owner | accepted)
         acting = roles.find_reaching(IMMEDIATE, roles.collect([holder])) & self._find_schema_users(relation) & ~free
         users = roles.find_acting(acting) & exposure.roles & ~free & ~roles.unreported
+        if restriction.limit is Limit.NAMESAKE:
+            # A name is no reason to stop what a member of a restricted group has through another group.
+            held = roles.collect([holder])
+            own = (roles.find_members(held) & restriction.subjects) | (held & restriction.roles)
+            users &= roles.reach(IMMEDIATE, own)
         if users & PUBLIC_BIT:
             return users
         free |= restriction.roles & ~exposure.roles
@@ -174,7 +179,7 @@ class Exposures:
         """Return the roles that get around a restriction by naming a table that shares its rows."""
         if restriction.limit is Limit.ROW_SECURITY:
             return restriction.roles & self._server.find_unrestricted(self.relations[table], restriction.privilege)
-        return restriction.roles if restriction.limit is Limit.HIDDEN_COLUMN else 0
+        return restriction.roles if restriction.limit.hides_column else 0
 
     def _pass_on(
         self,

@@ -24,13 +24,19 @@ class Limit(Enum):
 
     ROW_SECURITY = "row security on"
     HIDDEN_COLUMN = 'hidden column "{column}" of'
+    NAMESAKE = 'the namesake of hidden column "{column}" in'
     CLOSED_TABLE = "state: absent on"
     CATALOG = "the privileges on system catalog"
 
     @property
     def is_declared(self) -> bool:
         """Whether a manifest's own entry imposes it."""
-        return self in (Limit.HIDDEN_COLUMN, Limit.CLOSED_TABLE)
+        return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE, Limit.CLOSED_TABLE)
+
+    @property
+    def hides_column(self) -> bool:
+        """Whether it closes one column, which is then the only one in ``Restriction.columns``."""
+        return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE)
 
 
 class Restriction(NamedTuple):

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from ..common.driver import Connection
 from ..common.near_misses import list_readings
 from ..db.queries import Reader, fetch
+from ..model.inheritance import TableName
 
 # The relations that have columns with the given names. This takes one index scan per relation.
 _ATTRIBUTES = """
@@ -26,11 +27,13 @@ GROUP BY a.attname
 """
 
 _ALL_COLUMNS = """
-SELECT c.oid::int8, json_agg(a.attname ORDER BY a.attnum)::text
+SELECT c.oid::int8, json_agg(a.attname ORDER BY a.attnum)::text,
+       c.relkind IN ('r', 'p', 'f') AND c.oid >= 16384 AND c.relpersistence <> 't', n.nspname, c.relname
 FROM pg_class AS c JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+JOIN pg_namespace AS n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm')
   AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attname = ANY(%s) OR lower(attname) = ANY(%s))
-GROUP BY c.oid
+GROUP BY c.oid, n.oid
 """
 
 # Before PostgreSQL 15, the dependent object is the generated column itself, and not its expression.
@@ -88,12 +91,17 @@ def query_relations_by_column(schemas: Sequence[int], names: Sequence[str]) -> R
     return {name: frozenset(json.loads(oids)) for name, oids in rows}
 
 
-def query_all_columns(names: Sequence[str]) -> Reader[Mapping[int, Sequence[str]]]:
-    """Return the names of all columns of the relations, in any schema, with one of these or a near miss, by OID."""
+def query_all_columns(names: Sequence[str]) -> Reader[tuple[Mapping[int, Sequence[str]], Mapping[int, TableName]]]:
+    """Find the relations, in any schema, that have a column with one of these names or a near miss.
+
+    Returns:
+        By OID, the names of all their columns, and the names of those that are users' tables.
+    """
     if not names:
-        return {}
+        return {}, {}
     (rows,) = yield [(_ALL_COLUMNS, (list(names), sorted({each for name in names for each in list_readings(name)})))]
-    return {oid: json.loads(columns) for oid, columns in rows}
+    tables = {oid: TableName(*name) for oid, _columns, is_table, *name in rows if is_table}
+    return {oid: json.loads(columns) for oid, columns, *_rest in rows}, tables
 
 
 def query_generated_columns(names: Sequence[str]) -> Reader[Mapping[int, Mapping[str, Sequence[str]]]]:

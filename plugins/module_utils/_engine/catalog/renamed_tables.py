@@ -46,7 +46,7 @@ _SINCE_CREATION = UNSIGNED_AGE.format(xid="d.xmin")
 _HISTORIES = f"""{_FORMER_NAMES}, names AS (
     SELECT relation, array_agg(name::text) AS names FROM former WHERE name IS NOT NULL GROUP BY relation
 )
-SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p', c.relhassubclass, NOT t.xmin = d.xmin,
+SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p' OR c.relhassubclass, NOT t.xmin = d.xmin,
        NOT t.xmin = d.xmin AND NOT EXISTS (
            SELECT FROM pg_shdepend AS o JOIN pg_database AS b ON b.oid = o.dbid AND b.datname = current_database()
            WHERE o.classid = 'pg_class'::regclass AND o.objid = c.oid AND o.deptype = 'o' AND o.xmin = t.xmin
@@ -54,8 +54,8 @@ SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p', c.relhassubclass
        (SELECT NOT xmin = d.xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum = 1) IS NOT FALSE,
        CASE WHEN {_SINCE_CREATION} <= (SELECT age(relfrozenxid) FROM pg_class WHERE oid = 'pg_depend'::regclass)
             THEN {_SINCE_CREATION} END,
-       {UNSIGNED_AGE.format(xid="c.xmin")}, (
-    SELECT json_agg(json_build_array(attname, attnum, atttypid::int8))::text
+       {UNSIGNED_AGE.format(xid="c.xmin")}, c.relnatts, (
+    SELECT json_agg(json_build_array(attname, attnum, atttypid::int8, {UNSIGNED_AGE.format(xid="xmin")}))::text
     FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped
 )
 FROM pg_class AS c JOIN pg_type AS t ON t.oid = c.reltype
@@ -71,11 +71,12 @@ def query_histories(relations: Collection[int]) -> Reader[dict[int, RelationHist
         return {}
     (rows,) = yield [(_HISTORIES, (sorted(relations),))]
     histories = {}
-    for oid, names, *facts, text in rows:
+    for oid, names, *facts, count, text in rows:
         columns = json.loads(text or "[]")
-        numbers = {name: number for name, number, _type in columns}
-        shape = frozenset((name, type_) for name, _number, type_ in columns)
-        histories[oid] = RelationHistory(numbers, shape, frozenset(names), *facts)
+        numbers = {name: number for name, number, _type, _age in columns}
+        ages = {name: age for name, _number, _type, age in columns}
+        shape = frozenset((name, type_) for name, _number, type_, _age in columns)
+        histories[oid] = RelationHistory(numbers, ages, shape, count - len(columns), frozenset(names), *facts)
     return histories
 
 

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from datetime import datetime
 from typing import NamedTuple
 
@@ -25,7 +25,7 @@ from .openings import Status, name_roles
 _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
 
 _ABSENT_ADVICE = "To close them, add an entry with state: absent and if_exists: true"
-_EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, which then needs the key future"
+_EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, and set future: false there"
 _VIEW_ADVICE = "Alternatively, set security_invoker on each view that should apply its reader's policies"
 _COLUMN_ADVICE = "Alternatively, hide only the revealing columns of each view, with columns and state: absent"
 _PARTITION_ADVICE = "Alternatively, enable row security on each partition or child, with its parent's policies"
@@ -76,7 +76,7 @@ def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Ite
     targets: dict[tuple[_Subject, str, str], _Target] = defaultdict(_Target)
     for bypass in bypasses:
         for way in bypass.ways if bypass.status is not Status.ACCEPTED else ():
-            relation, table = map(get_table_name, way)
+            relation, table = get_table_name(way.relation), get_table_name(way.table)
             is_child = any(parent.table == table for parent in inheritance.find_ancestors(relation))
             named, column = _choose_target(bypass, relation, table if is_child else None, inheritance)
             is_truncate = bypass.privilege == "TRUNCATE"
@@ -116,9 +116,8 @@ def note_accepted_bypasses(bypasses: Iterable[Bypass]) -> Iterator[Finding]:
         holder, limit, hidden, roles = key
         ways = [way for each in same for way in each.ways]
         objects = sorted({way.relation.label for way in ways})
-        restriction = _name_restriction(limit, hidden, (way.table.label for way in ways))
-        subject = name_roles(list(roles or [holder]))
-        message = f"allow_bypass lets {subject} bypass {restriction} through {join_names(objects)}"
+        access = _name_access(limit, hidden, {way.table.label for way in ways}, objects)
+        message = f"allow_bypass lets {name_roles(list(roles or [holder]))} {access}"
         if roles:
             hint = (
                 f'That comes with the new membership in "{holder}". Leave it out if the restriction should still apply.'
@@ -148,23 +147,40 @@ def _name_restriction(limit: Limit, hidden: str, tables: Iterable[str]) -> str:
     return f"{limit.value.format(column=hidden)} {join_names(sorted(set(tables)))}"
 
 
+def _name_access(limit: Limit, hidden: str, tables: Set[str], objects: Sequence[str]) -> str:
+    """Return what a role can do with some objects, which lead to the restricted ``tables``."""
+    if limit is not Limit.NAMESAKE:
+        return f"bypass {_name_restriction(limit, hidden, tables)} through {join_names(objects)}"
+    others = [label for label in objects if label not in tables]
+    through = f" through {join_names(others)}" if others else ""
+    return (
+        f'read column "{hidden}" of {join_names(sorted(tables))}{through}, which has the same name as a hidden column'
+    )
+
+
+def describe_bypass(
+    status: Status, limit: Limit, hidden: str, roles: list[str], tables: Set[str], objects: Sequence[str], hint: str
+) -> Finding:
+    """Return the guard for a way around a restriction on some tables or, if it is open already, the warning."""
+    access = _name_access(limit, hidden, tables, objects)
+    if status is Status.NEW:
+        message = f"{name_roles(roles)} would be able to {access}"
+        return Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))
+    message = f"{name_roles(roles)} can {access}"
+    return Finding.warning("restriction_bypassed", message, roles=roles, objects=objects, hint=hint)
+
+
 def _describe(subject: _Subject, targets: Sequence[_Target], hint: str) -> Finding:
     roles = sorted({name for each in targets for name in each.roles})
     objects = sorted({label for each in targets for label in each.objects})
-    is_new = subject.status is Status.NEW
-    can = f"{name_roles(roles)} {'would be able to' if is_new else 'can'}"
-    if subject.is_truncate:
-        message = f"{can} TRUNCATE {join_names(objects)}, which ignores row security"
-        if is_new:
-            return Finding.warning("truncate_unrestricted", message, roles=roles, objects=objects, hint=hint)
-        return Finding.info("truncate_unrestricted", message, roles=roles, objects=objects)
-    restriction = _name_restriction(
-        subject.limit, subject.hidden, (str(name) for each in targets for name in each.tables)
-    )
-    message = f"{can} bypass {restriction} through {join_names(objects)}"
-    if is_new:
-        return Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))
-    return Finding.warning("restriction_bypassed", message, roles=roles, objects=objects, hint=hint)
+    if not subject.is_truncate:
+        tables = {str(name) for each in targets for name in each.tables}
+        return describe_bypass(subject.status, subject.limit, subject.hidden, roles, tables, objects, hint)
+    access = f"TRUNCATE {join_names(objects)}, which ignores row security"
+    if subject.status is Status.NEW:
+        message = f"{name_roles(roles)} would be able to {access}"
+        return Finding.warning("truncate_unrestricted", message, roles=roles, objects=objects, hint=hint)
+    return Finding.info("truncate_unrestricted", f"{name_roles(roles)} can {access}", roles=roles, objects=objects)
 
 
 def _advise(
@@ -175,7 +191,7 @@ def _advise(
     sentences = [_EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
     if subject.limit is Limit.ROW_SECURITY and any(each.is_view for each in targets):
         sentences.append(_VIEW_ADVICE)
-    if subject.limit is Limit.HIDDEN_COLUMN and any(each.is_view for each in targets):
+    if subject.limit.hides_column and any(each.is_view for each in targets):
         sentences.append(_COLUMN_ADVICE)
     if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
         sentences.append(_PARTITION_ADVICE)

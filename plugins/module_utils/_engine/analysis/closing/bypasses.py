@@ -27,14 +27,16 @@ from ...planner.diff.privileges.bound_entries import NEVER, NO_PRIVILEGES, Grant
 from ...planner.diff.privileges.declarations import Declaration
 from ...planner.diff.privileges.defaults import find_allowed
 from ...planner.diff.privileges.objects import get_schema_name
+from .namesakes import NameConsents
 from .openings import Acls, Sides, Status
 
 
 class Way(NamedTuple):
-    """A relation, and the restricted table that it leads to."""
+    """A relation, the restricted table that it leads to, and its columns that do so, unless any will."""
 
     relation: LocatedObject
     table: LocatedObject
+    columns: frozenset[str] = frozenset()
 
 
 class Bypass(NamedTuple):
@@ -54,6 +56,7 @@ class Bypass(NamedTuple):
         column: The column on which it holds the privilege, or None for the whole relations.
         is_narrowed: Whether it holds that column in place of the whole relations, because another one is hidden.
         ends: When the manifest lets the privilege expire.
+        sources: The source locations of the entries that grant the holder the privilege.
         parents: The restricted tables whose descendants these are, and that the holder has for at least as long.
     """
 
@@ -69,6 +72,7 @@ class Bypass(NamedTuple):
     column: str | None = None
     is_narrowed: bool = False
     ends: datetime = NEVER
+    sources: tuple[str, ...] = ()
     parents: frozenset[TableName] = frozenset()
 
     @property
@@ -84,11 +88,15 @@ class _Case(NamedTuple):
         exposure: The way around a restriction, from ``Exposure.generalize``.
         had_relation: The roles that could use the privilege on the relation before the plan.
         on_columns: The declarations on the columns for which consent is enough.
+        on_namesake: For a namesake, the declarations on its table and its column. Consent there covers its views.
+        name_consents: For a namesake, the roles of each pattern that accepts it, and when that ends.
     """
 
     exposure: Exposure
     had_relation: RoleSet
     on_columns: tuple[Declaration, ...]
+    on_namesake: tuple[Declaration, ...] = ()
+    name_consents: frozenset[tuple[RoleSet, datetime]] = frozenset()
 
 
 class BypassFinder:
@@ -108,6 +116,7 @@ class BypassFinder:
         self._comparison = decision.differences.comparison
         grants = decision.desired.grants
         self._accepted_columns = {column for entry in grants if entry.allow_bypass for column in entry.columns}
+        self._name_consents = NameConsents(decision.desired, sides.after)
         self._consenting: dict[tuple[Declaration, str, datetime], RoleSet] = {}
         self._working: dict[Restriction, set[tuple[int, str]]] = {}
 
@@ -153,7 +162,16 @@ class BypassFinder:
         for column in [group.column] if group.column else columns:
             single = replace(group, column=column, members=ObjectList.of([item]))
             on_columns += [subset.declared for subset in self._comparison.declarations.split(single, schema)]
-        return _Case(exposure.generalize(), before.find_users(exposure.privilege), tuple(on_columns))
+        case = _Case(exposure.generalize(), before.find_users(exposure.privilege), tuple(on_columns))
+        if exposure.restriction.limit is not Limit.NAMESAKE:
+            return case
+        (name,), (way,) = exposure.restriction.columns, self._list_ways([exposure])
+        table = get_table_name(way.table)
+        consents = self._name_consents.find(name, way.relation, way.table)
+        return case._replace(
+            on_namesake=tuple(self._comparison.declarations.find_on_table(table, each) for each in (None, name)),
+            name_consents=frozenset((roles, entry.until or NEVER) for entry, roles in consents),
+        )
 
     def _judge(
         self,
@@ -166,7 +184,7 @@ class BypassFinder:
         """Yield the bypasses of each holder through the relations of one case, given whether entries mention it."""
         exposure, restriction = exposures[0], exposures[0].restriction
         privilege = exposure.privilege
-        hidden = restriction.columns[0] if restriction.limit is Limit.HIDDEN_COLUMN else ""
+        hidden = restriction.columns[0] if restriction.limit.hides_column else ""
         ways = self._list_ways(exposures)
         for holder, is_mentioned in holders.items():
             users = self._exposures.find_users(exposure, holder)
@@ -193,6 +211,7 @@ class BypassFinder:
                     is_from_pattern=is_granted and not (is_named or is_kept),
                     column=column,
                     is_narrowed=privilege in wanted.withheld,
+                    sources=own.list_sources([privilege]) if privilege in own.granted else (),
                     parents=self._find_parents(ways, holder, privilege, ends),
                 )
                 yield from self._divide(bypass, exposures, others, case.had_relation)
@@ -237,7 +256,7 @@ class BypassFinder:
     def _find_consenting(self, case: _Case, declared: Declaration, ends: datetime) -> RoleSet:
         """Return the roles whose entries accept the relations, or all columns in question, at least until ``ends``."""
         privilege = case.exposure.privilege
-        for each in (declared, *case.on_columns):
+        for each in (declared, *case.on_columns, *case.on_namesake):
             if (each, privilege, ends) not in self._consenting:
                 times = {oid: wanted.accepted.get(privilege) for oid, wanted in each.grantees.items()}
                 lasting = (oid for oid, time in times.items() if time is not None and time >= ends)
@@ -245,11 +264,16 @@ class BypassFinder:
         on_columns = self._roles.all if case.on_columns else 0
         for each in case.on_columns:
             on_columns &= self._consenting[each, privilege, ends]
-        return self._consenting[declared, privilege, ends] | on_columns
+        consenting = on_columns
+        for each in (declared, *case.on_namesake):
+            consenting |= self._consenting[each, privilege, ends]
+        for roles, time in case.name_consents:
+            consenting |= roles if time >= ends else 0
+        return consenting
 
     def _list_ways(self, exposures: Sequence[Exposure]) -> list[Way]:
         relations = self._exposures.relations
-        return [Way(relations[each.relation], relations[each.restriction.table]) for each in exposures]
+        return [Way(relations[each.relation], relations[each.restriction.table], each.columns) for each in exposures]
 
     def _find_parents(self, ways: Sequence[Way], holder: int, privilege: str, ends: datetime) -> frozenset[TableName]:
         parents = set()

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ...access.grants import TABLE_KINDS, GroupKey
 from ...access.policies import ROW_PRIVILEGES
 from ...access.restrictions import Limit, Restriction
-from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, split_roles
+from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, split_roles
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...planner.decision import Decision
@@ -52,13 +52,19 @@ def list_declared_restrictions(closed: Mapping[Closed, set[int]], sides: Sides) 
     roles = sides.after.roles
     for (key, oid, privilege), grantees in closed.items():
         acls = Acls.look_up(sides.after, key, oid)
-        restricted = subjects = roles.collect(grantees)
-        for role in split_roles(subjects & ~PUBLIC_BIT):
-            restricted |= roles.find_reaching(IMMEDIATE, role)
+        subjects = roles.collect(grantees)
         exempt = roles.reach(IMMEDIATE, acls.find_holders(privilege) | acls.find_table_holders(privilege))
         limit, columns = (Limit.HIDDEN_COLUMN, (key.column,)) if key.column else (Limit.CLOSED_TABLE, ())
-        restricted &= ~acls.find_users(privilege)
+        restricted = add_members(roles, subjects) & ~acls.find_users(privilege)
         yield Restriction(limit, oid, privilege, restricted, subjects, acls.select_users(exempt), columns)
+
+
+def add_members(roles: RoleGraph, subjects: RoleSet) -> RoleSet:
+    """Return the roles of an entry, with those that inherit from them. An entry for PUBLIC restricts no other role."""
+    restricted = subjects
+    for role in split_roles(subjects & ~PUBLIC_BIT):
+        restricted |= roles.find_reaching(IMMEDIATE, role)
+    return restricted
 
 
 def warn_about_repeated_columns(decision: Decision, sides: Sides) -> Iterator[Finding]:

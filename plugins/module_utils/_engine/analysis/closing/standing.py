@@ -4,127 +4,98 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe what a role with closed objects has in a schema before a plan, and what the plan adds to that."""
+"""Describe what a plan adds to the access of a role with closed objects, and what that role has before."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cache, partial
 from itertools import product
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
-from ...access.grants import GroupKey
-from ...common.grouping import group_by, select
+from ...access.grants import Grants, GroupKey
+from ...common.grouping import select
+from ...common.privileges import DEFAULT_COVERS
 from ...model.changes import Grant
-from ...model.objects import Object, ObjectGroup
+from ...model.objects import Object
 from ...planner.decision import Decision
-from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES
 from ...planner.diff.privileges.defaults import COVERED_BY
-from ...planner.diff.privileges.objects import get_schema_name
 from ...planner.diff.privileges.restricted_grantees import SchemaEntries, index_restricted_grantees
 from .openings import Acls, Sides
 
 
 class Member(NamedTuple):
-    """An object in the schema, with its kind and the OID of its owner."""
+    """An object in a schema."""
 
     item: Object
     kind: str
-    owner: int
-
-
-#: Some objects, each with some of its columns. None stands for the whole object.
-Parts = dict[Member, set[Optional[str]]]
-
-
-def _create_parts() -> Parts:
-    return defaultdict(set)
+    schema: str
 
 
 @dataclass
 class Standing:
-    """One privilege of one role on the objects of one type in a schema. Views count as tables.
+    """One role's privilege on the objects of one ``object.type``.
 
     Attributes:
-        grantee: The role's OID.
-        schema: The schema's name.
-        type: The value of ``object.type`` that covers the objects.
-        privilege: The privilege.
-        entries: The role's entries for the schema.
-        gained: What the plan grants the role, and it could not use before.
-        held: What is granted to it before the plan, from the newest object to the oldest.
-        closed: What its entries keep from it. It omits partitions and children that follow their parents.
-        members: All of the objects.
+        entries: The role's entries, by schema.
+        before: The privileges before the plan.
+        index: Returns the objects of a type in a schema by their names, from the newest to the oldest.
+        gained: What the plan grants the role, and it could not use before. None stands for all columns.
+        closed: The tables that its entries keep from it, without the children that follow their parents.
     """
 
     grantee: int
-    schema: str
     type: str
     privilege: str
-    entries: SchemaEntries
-    gained: Parts = field(default_factory=_create_parts)
-    held: Parts = field(default_factory=_create_parts)
-    closed: Parts = field(default_factory=_create_parts)
-    members: list[Member] = field(default_factory=list)
+    entries: Mapping[str, SchemaEntries]
+    before: Grants
+    index: Callable[[str, str], Mapping[str, Member]]
+    gained: dict[Member, set[str | None]] = field(default_factory=lambda: defaultdict(set))
+    closed: list[Member] = field(default_factory=list)
+
+    def holds(self, member: Member, column: str | None = None) -> bool:
+        """Return whether the role itself was granted a column before the plan or, for None, any part of an object."""
+        groups = [self.before.index(GroupKey(member.kind, member.schema, column)).get(member.item.oid)]
+        groups += () if column else self.before.find_columns(member.kind, member.schema).get(member.item.oid, ())
+        role = self.before.roles.collect([self.grantee])
+        return any(each and role & each.holders.get(self.privilege, 0) & ~each.owner for each in groups)
+
+    def find_newest(self, schema: str) -> Member | None:
+        """Return the newest object in a schema that the role was granted."""
+        return next(filter(self.holds, self.index(self.type, schema).values()), None)
 
 
 def list_standings(decision: Decision, sides: Sides) -> list[Standing]:
     """Return those with which a plan adds to the access that a role has beside ``state: absent`` or ``except``."""
-    standings = _list_gaining(decision, sides)
-    by_location = group_by(standings, lambda each: (each.schema, each.type))
-    groups = defaultdict(list)
-    for group in decision.prepared.groups if standings else ():
-        if not group.extension:
-            groups[get_schema_name(group, decision.prepared), COVERED_BY.get(group.kind)].append(group)
-    for location, same in by_location.items():
-        _add_holdings(same, groups[location])
-
-    for group, schema, subset in decision.differences.comparison.compared if standings else ():
-        for standing in by_location.get((schema or "", COVERED_BY.get(group.kind, "")), ()):
-            wanted = subset.declared.grantees.get(standing.grantee, NO_PRIVILEGES)
-            closed = wanted.hidden if group.column else (wanted.absent - wanted.expired) | wanted.ruled_out
-            if standing.privilege in closed and not subset.declared.ancestry:
-                for item in subset.objects or group.members.objects():
-                    standing.closed[Member(item, group.kind, group.owner)].add(group.column)
-    return [standing for standing in standings if standing.held]
-
-
-def _add_holdings(standings: Sequence[Standing], groups: Sequence[ObjectGroup]) -> None:
-    """Fill in what roles have among the objects of one type and schema. Those that have the same share the result."""
-
-    def list_held(standing: Standing) -> tuple[int, ...]:
-        others = [(position, group) for position, group in enumerate(groups) if group.owner != standing.grantee]
-        return tuple(position for position, group in others if standing.privilege in group.acl.of(standing.grantee))
-
-    members = [[Member(item, group.kind, group.owner) for item in group.members.objects()] for group in groups]
-    objects = [member for group, each in zip(groups, members) if group.column is None for member in each]
-    for positions, same in group_by(standings, list_held).items():
-        parts = _create_parts()
-        for position in positions:
-            for member in members[position]:
-                parts[member].add(groups[position].column)
-        held = {member: parts[member] for member in sorted(parts, key=lambda each: -each.item.oid)}
-        for standing in same:
-            standing.held, standing.members = held, objects
-
-
-def _list_gaining(decision: Decision, sides: Sides) -> list[Standing]:
     grants = select(decision.plan.changes, Grant)
     restricted = index_restricted_grantees(decision.desired, decision.prepared) if grants else {}
-    standings: dict[tuple[int, str, str, str], Standing] = {}
-    for grant in grants if restricted else ():
-        target, grantee, schema = grant.target, grant.grantee.oid, grant.target.schema or ""
-        entries = restricted.get((grantee, schema))
-        for privilege in grant.privileges:
+    index = cache(partial(_index_objects, sides))
+    standings: dict[tuple[int, str, str], Standing] = {}
+    for grant in (each for each in grants if each.target.schema in restricted.get(each.grantee.oid, ())):
+        target, grantee = grant.target, grant.grantee.oid
+        for privilege, item, column in product(grant.privileges, target.objects, target.columns or (None,)):
+            before = Acls.look_up(sides.before, GroupKey(target.kind, target.schema, column), item.oid)
+            having = before.find_users(privilege) | before.find_table_holders(privilege)
             # A role that the plan creates has a negative OID.
-            if entries is None or grantee < 0 or not entries.list_closing(target.kind, privilege):
-                continue
-            key = (grantee, schema, COVERED_BY[target.kind], privilege)
-            standing = standings.setdefault(key, Standing(*key, entries))
-            role = sides.before.roles.collect([grantee])
-            for item, column in product(target.objects, target.columns or (None,)):
-                before = Acls.look_up(sides.before, GroupKey(target.kind, schema, column), item.oid)
-                if not role & before.find_users(privilege):
-                    standing.gained[Member(item, target.kind, target.owner.oid)].add(column)
-    return [standing for standing in standings.values() if standing.gained]
+            if grantee >= 0 and not having & sides.before.roles.collect([grantee]):
+                key = (grantee, COVERED_BY[target.kind], privilege)
+                standing = standings.setdefault(key, Standing(*key, restricted[grantee], sides.before, index))
+                standing.gained[Member(item, target.kind, str(target.schema))].add(column)
+
+    hiding = decision.desired.hiding_sources
+    for group, schema, (objects, declared) in decision.differences.comparison.compared if standings else ():
+        is_table = group.kind == "table" and group.column is None and not (group.extension or declared.ancestry)
+        for grantee, wanted in declared.grantees.items() if is_table else ():
+            absent = {name for name in wanted.absent - wanted.expired if hiding.isdisjoint(wanted.list_sources([name]))}
+            for each in filter(None, (standings.get((grantee, "table", name)) for name in absent | wanted.ruled_out)):
+                each.closed += (Member(item, "table", str(schema)) for item in objects or group.members.objects())
+    return list(standings.values())
+
+
+def _index_objects(sides: Sides, type_: str, schema: str) -> dict[str, Member]:
+    keys = [GroupKey(kind, schema) for kind in DEFAULT_COVERS[type_]]
+    groups = [(key.kind, group) for key in keys for group in sides.before.objects.get(key, ())]
+    members = [Member(item, kind, schema) for kind, group in groups for item in group.members.objects()]
+    return {each.item.name: each for each in sorted(members, reverse=True)}

@@ -51,7 +51,7 @@ def has_schema_patterns(policy: Policy) -> bool:
 def _list_schema_names(policy: Policy) -> Iterator[str | None]:
     """Yield every schema name or pattern in the policy."""
     yield from policy.schemas
-    for entry in policy.grants:
+    for entry in (*policy.grants, *policy.name_consents):
         yield _get_schema_name(entry)
     for default in policy.default_privileges:
         yield default.schema
@@ -108,6 +108,7 @@ class _PatternExpander:
             roles=roles,
             schemas=self._schemas,
             grants=tuple(grants),
+            name_consents=tuple(each for entry in desired.name_consents for each in self._expand_grant(entry)),
             default_privileges=tuple(defaults),
             named_roles=named_roles,
             unreached_entries=tuple(self._list_unreached(snapshot)),
@@ -117,9 +118,8 @@ class _PatternExpander:
     def _check_size(self) -> None:
         """Raise Failure if the patterns would expand the manifest beyond its limits."""
         desired = self._desired
-        sizes = [
-            (each.source, _get_schema_name(each), len(each.roles) * (len(each.columns) or 1)) for each in desired.grants
-        ]
+        entries = (*desired.grants, *desired.name_consents)
+        sizes = [(each.source, _get_schema_name(each), len(each.roles) * (len(each.columns) or 1)) for each in entries]
         sizes += [(each.source, each.schema, 1) for each in desired.default_privileges]
         expansions = (
             Expansion(source, len(self._match_managed(str(schema), source)) if is_pattern(schema) else 1, width)

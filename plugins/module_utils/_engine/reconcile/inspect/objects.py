@@ -112,7 +112,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         desired, scope = extend_to_cluster(desired, scope, snapshot)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    has_objects, with_acl, all_columns, generated, row_sources, foreign_tables, *results = read_together(
+    has_objects, with_acl, (all_columns, table_names), generated, row_sources, foreign_tables, *results = read_together(
         connection,
         query_has_user_objects(needed=desired.database_owner is not None),
         query_schemaless_objects_with_acl(needed=scope.complete),
@@ -161,6 +161,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         look_up_routines(connection, desired, snapshot),
         columns=add_columns(columns, all_columns),
         all_columns=all_columns,
+        table_names=table_names,
         generated=generated,
         serials=serials,
         untrusted=untrusted,

@@ -16,11 +16,14 @@ from ...access.grants import TABLE_KINDS
 from ...access.view_access import accepts_command
 from ...analysis.closing.bypass_findings import index_accepted_bypasses, note_accepted_bypasses, report_bypasses
 from ...analysis.closing.bypasses import Bypass, BypassFinder
-from ...analysis.closing.closed_before import find_reopenings, list_needed_histories
+from ...analysis.closing.closed_before import Signs, list_needed_histories
 from ...analysis.closing.closed_data import find_closed_data, list_declared_restrictions, warn_about_repeated_columns
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.ineffective import warn_about_excepted_owners, warn_about_unreached_schemas
+from ...analysis.closing.namesake_findings import report_namesakes, separate_namesakes
+from ...analysis.closing.namesakes import find_namesakes, list_namesake_restrictions
 from ...analysis.closing.openings import Sides, Status
+from ...analysis.closing.reopenings import report_reopenings
 from ...analysis.closing.standing import list_standings
 from ...analysis.closing.usage import report_unusable_privileges
 from ...catalog.code_use import query_updatable
@@ -82,13 +85,16 @@ def _assess_restrictions(
 
     standings = list_standings(decision, sides)
     histories = read(connection, query_histories(list_needed_histories(standings)))
-    assessment.guards += sort_findings(find_reopenings(standings, histories, decision.prepared))
+    reopenings = [each for standing in standings for each in Signs(standing, histories).search()]
+    assessment.guards += sort_findings(report_reopenings(reopenings))
 
     bypasses = _omit_impossible_writes(connection, find_bypasses(connection, proposal, sides), options)
+    namesakes, other_bypasses = separate_namesakes(bypasses)
     by_severity = {ERROR: assessment.guards, WARNING: assessment.warnings, INFO: assessment.notes}
     for finding in sort_findings(
         (
-            *report_bypasses(bypasses, decision.after.inheritance),
+            *report_bypasses(other_bypasses, decision.after.inheritance),
+            *(report_namesakes(namesakes, decision.desired, sides.after) if namesakes else ()),
             *note_accepted_bypasses(bypasses),
             *warn_about_repeated_columns(decision, sides),
         )
@@ -103,7 +109,9 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     inspection, decision = proposal.inspection, proposal.decision
     links = inspection.row_sources
     closed = find_closed_data(decision)
-    tables = {*links.row_security, *links.catalogs, *(each.oid for each in closed)}
+    namesakes = find_namesakes(decision.desired, inspection.lookups)
+    with_hidden_names = set().union(*namesakes.values())
+    tables = {*links.row_security, *links.catalogs, *(each.oid for each in closed), *with_hidden_names}
     groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS] if tables else []
     known = {item.oid for group in groups for item in group.members.objects()}
     relations = links.find_between(tables, known)
@@ -113,14 +121,16 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     schemas = {links.catalogs[oid].schema for oid in (relations - known) & links.catalogs.keys()}
     if relations - known - links.catalogs.keys():
         schemas.update(list_uninspected_schemas(decision.after, inspection.scope))
-    with_columns = {each.oid for each in closed if each.key.column} | links.partly_closed_catalogs
+    with_columns = {each.oid for each in closed if each.key.column} | with_hidden_names | links.partly_closed_catalogs
     others, columns = read_together(
         connection, query_objects(schemas), query_column_use(links.find_between(with_columns, known))
     )
     if others:
         sides = sides.add_objects(others, _predict_objects(proposal, others))
     exposures = Exposures(sides.after, links, relations, replace(columns, generated=inspection.lookups.generated))
-    restrictions = exposures.list_restrictions(list(list_declared_restrictions(closed, sides)))
+    declared = list(list_declared_restrictions(closed, sides))
+    by_name = list_namesake_restrictions(namesakes, declared, decision.desired, sides.after, links)
+    restrictions = exposures.list_restrictions([*declared, *by_name])
     return list(BypassFinder(decision, sides, exposures).find(restrictions))
 
 

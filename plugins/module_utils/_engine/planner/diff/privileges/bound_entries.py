@@ -16,6 +16,7 @@ from typing import NamedTuple, Optional, Union
 
 from ....common.findings import Finding
 from ....model.changes import SkippedEntry
+from ....model.inheritance import TableName
 from ....model.objects import Object
 from ....model.policy import GrantEntry
 
@@ -48,6 +49,7 @@ class Lookups:
         columns: The OIDs of the relations that have a column, by its name.
         untrusted: The untrusted languages, on which no privileges can be granted.
         all_columns: The names of all columns, by the OID of each relation with one that an entry hides or reserves.
+        table_names: The names of the users' tables among those relations, by OID.
         generated: By OID and column, the generated columns that are computed from a column that an entry hides.
         serials: The OIDs of the sequences behind a table's serial columns, by the table's OID.
         foreign_tables: The names of the foreign tables by schema, if the manifest has a pgroles file.
@@ -59,10 +61,15 @@ class Lookups:
     columns: Mapping[str, frozenset[int]] = field(default_factory=dict)
     untrusted: Set[str] = frozenset()
     all_columns: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    table_names: Mapping[int, TableName] = field(default_factory=dict)
     generated: Mapping[int, Mapping[str, Sequence[str]]] = field(default_factory=dict)
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     foreign_tables: Mapping[str, Set[str]] = field(default_factory=dict)
     harmless_partitions: Set[TableGrant] = frozenset()
+
+    def find_tables(self, column: str) -> Set[int]:
+        """Return the OIDs of the tables, in any schema, that have a column which an entry hides or reserves."""
+        return self.table_names.keys() & self.columns.get(column, ())
 
 
 @dataclass
@@ -148,6 +155,8 @@ class BoundEntry(NamedTuple):
         ends: The time of that expiry, unless the entry is implied.
         hides: Whether the entry has ``state: absent`` for columns.
         allow_bypass: The entry's key of that name.
+        accepts_names: As in ``GrantEntry``.
+        yields: Whether it hides columns through a pattern, and so not where an entry has ``accepts_names``.
     """
 
     grantees: tuple[int, ...]
@@ -166,6 +175,8 @@ class BoundEntry(NamedTuple):
     ends: datetime = NEVER
     hides: bool = False
     allow_bypass: bool = False
+    accepts_names: bool = False
+    yields: bool = False
 
 
 def extend_times(times: dict[str, datetime], others: Mapping[str, datetime]) -> None:
@@ -213,8 +224,10 @@ def _index_by_grantee(entries: Iterable[BoundEntry]) -> dict[int, list[BoundEntr
 def _combine_for_grantee(entries: tuple[BoundEntry, ...], table_entries: tuple[BoundEntry, ...]) -> DesiredPrivileges:
     wanted = DesiredPrivileges()
     table_revokes = [entry for entry in table_entries if not entry.present]
+    is_accepted = any(entry.accepts_names and entry.present for entry in entries)
     for entry in (*entries, *table_revokes):
-        _add_entry(wanted, entry)
+        yields = is_accepted and entry.yields
+        _add_entry(wanted, entry._replace(privileges=entry.privileges - {"SELECT"}) if yields else entry)
     for entry in (*entries, *table_entries):
         if entry.reclaims:
             wanted.reclaimed.update(dict.fromkeys(entry.privileges, entry.source))

@@ -59,13 +59,13 @@ class _Partitions:
         self._entries = index_restricted_grantees(policy, snapshot) if snapshot.inheritance.families else {}
 
     def may_concern(self, grant: Grant) -> bool:
-        """Return whether a grant is on tables, for a role that has closed objects in their schema."""
-        return grant.target.kind == "table" and (grant.grantee.oid, grant.target.schema) in self._entries
+        """Return whether a grant is on tables, for a role that has closed objects, and entries for their schema."""
+        return grant.target.kind == "table" and grant.target.schema in self._entries.get(grant.grantee.oid, ())
 
     def find_needless(self, grant: Grant, table: Object) -> frozenset[str]:
         """Return those of a grant's privileges that its role lacks on a partition, but has on an ancestor."""
         schema, grantee = str(grant.target.schema), grant.grantee.oid
-        entries = self._entries[grantee, schema]
+        entries = self._entries[grantee][schema]
         ancestors = self._snapshot.inheritance.find_ancestors(TableName(schema, table.name))
         parents = [each for each in ancestors if each.is_partitioned and each.table.schema == schema]
         needless = set()

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Index the entries of the roles that have ``state: absent`` or ``except`` in a schema."""
+"""Index the entries of the roles that have ``state: absent`` or ``except`` for objects in schemas."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 
 from ....common.patterns import is_pattern, matches, matches_any
+from ....common.privileges import DEFAULT_COVERS
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Snapshot
 from .binding import expand_privileges, find_grantee
@@ -37,6 +38,13 @@ class SchemaEntries:
         """Return the entries that keep a privilege from the role on some objects of a kind."""
         return [entry for entry in self._closing if self._concerns(entry, kind, privilege)]
 
+    def list_closed_names(self, type_: str, privilege: str) -> list[tuple[str, GrantEntry]]:
+        """Return each name or pattern but ``*`` with which an entry closes whole objects of a type, and that entry."""
+        closing = [each for kind in DEFAULT_COVERS[type_] for each in self.list_closing(kind, privilege)]
+        absent = [(get_plain_name(each), each) for each in closing if each.is_absent and not each.columns]
+        excepted = [(name, each) for each in closing if each.present for name in each.excepted]
+        return [(name, entry) for name, entry in (*absent, *excepted) if name != "*"]
+
     def list_granting(self, kind: str, name: str, privilege: str) -> list[GrantEntry]:
         """Return the entries that grant a privilege on an object or its columns, by its name or through a pattern."""
         matching = [entry for entry in self._patterns if matches_name(entry, name)]
@@ -46,14 +54,15 @@ class SchemaEntries:
         return kind in entry.kinds and privilege in expand_privileges(entry.privileges, entry.kind, self._version)
 
 
-def index_restricted_grantees(policy: Policy, snapshot: Snapshot) -> Mapping[tuple[int, str], SchemaEntries]:
-    """Return the entries of each such role in each such schema, by the role's OID and the schema's name."""
-    keys = {(role, entry.schema) for entry in policy.grants if entry.schema and _closes(entry) for role in entry.roles}
-    index: dict[tuple[int, str], SchemaEntries] = {}
-    for entry in policy.grants if keys else ():
-        for role in entry.roles:
-            if (role, entry.schema) in keys and (grantee := find_grantee(role, snapshot)) is not None:
-                index.setdefault((grantee, str(entry.schema)), SchemaEntries(snapshot.server.version)).add(entry)
+def index_restricted_grantees(policy: Policy, snapshot: Snapshot) -> Mapping[int, Mapping[str, SchemaEntries]]:
+    """Return the entries of each such role, by its OID and the name of their schema."""
+    restricted = {role for entry in policy.grants if entry.schema and _closes(entry) for role in entry.roles}
+    index: dict[int, dict[str, SchemaEntries]] = {}
+    for entry in policy.grants if restricted else ():
+        for role in restricted.intersection(entry.roles):
+            if entry.schema and (grantee := find_grantee(role, snapshot)) is not None:
+                by_schema = index.setdefault(grantee, {})
+                by_schema.setdefault(entry.schema, SchemaEntries(snapshot.server.version)).add(entry)
     return index
 
 

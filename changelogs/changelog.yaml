@@ -368,7 +368,7 @@ releases:
   3.0.0:
     changes:
       release_summary: |
-        Version 3.0.0 keeps hidden columns and closed tables closed after a migration, and accepts a way around row security or a hidden column
+        Version 3.0.0 guards hidden columns and closed tables against renames, and accepts a way around row security or a hidden column
         only with ``allow_bypass: true``. State stores, exports and scripts of earlier versions need no migration. A saved plan
         is stale only if this version plans something else.
 
@@ -439,7 +439,7 @@ releases:
            - {name: bi, login: true, connection_limit: 0}
       major_changes:
       - >-
-        Closed tables and hidden columns stay closed after a migration. If a pattern would give a role a renamed table, a detached partition or a renamed
+        A guard protects closed tables and hidden columns from most renames. If a pattern would give a role a renamed table, a detached partition or a renamed
         column that was closed to it, the plan stops at a guard, whose hint has the entry that keeps it closed. A missing name with ``state: absent``
         and ``if_exists``, such as a table that only one tenant has, no longer fails the run. See ``docs/how-to/personal-data.md``.
       - >-
@@ -547,8 +547,9 @@ releases:
   4.0.0:
     changes:
       release_summary: |
-        Version 4.0.0 limits scheduled jobs to their own work. It mainly affects you if you use ``ldap_sync`` or ``manage_logins``. State stores, exports
-        and scripts of earlier versions need no migration. A saved plan is stale only if this version plans something else.
+        Version 4.0.0 limits scheduled jobs to their own work, and finds more ways around hidden data. It mainly affects you if you use ``ldap_sync``,
+        ``manage_logins``, or ``state: absent`` for tables or columns. State stores, exports and scripts of earlier versions need no migration. A saved plan
+        is stale only if this version plans something else.
 
         **To upgrade from 3.0.0,** or from an earlier version after making the edits of the sections in between:
 
@@ -599,6 +600,32 @@ releases:
            # After
            roles: [{name: ines, login: true}]
            memberships: [{role: auditors, members: ines}]
+
+        **A column with the name of a hidden one is a way around it.** If the role can read one, the drift check fails:
+
+        .. code-block:: text
+
+           role "bi" can read column "phone" of sales.history, which has the same name as a hidden column
+
+        Add one of the hint's two entries to ``grants``. The first one below hides the name in every table, and needs an apply. The second accepts the column,
+        and plans no SQL.
+
+        .. code-block:: yaml
+
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: "*"}, columns: phone, if_exists: true, state: absent}
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: history}, columns: phone, if_exists: true, allow_bypass: true}
+
+        **A default privilege may not defeat future: false beside state: absent.** An apply commits its plan and then fails with ``access_open``, as do both checks:
+
+        .. code-block:: text
+
+           role "bi" has SELECT on future tables in sales (created by "app"), from a default privilege, despite future: false
+
+        Add the hint's entry to ``default_privileges``, and apply. If existing tables of other schemas rely on that default privilege, first declare them in ``grants``.
+
+        .. code-block:: yaml
+
+           - {owner: app, grant: [{role: bi, privileges: SELECT, on_type: table, state: absent}]}
       breaking_changes:
       - >-
         A plan that lifts both NOLOGIN and ``CONNECTION LIMIT 0`` from a role stops at a guard, even if the entry states a limit, and no sync enables such a role.
@@ -612,14 +639,24 @@ releases:
         longer fails on it. The first plan grants the partitions that were skipped. ``check_drift`` still passes without these grants, provided that the admin login
         can make them. If a drift check of your own tests ``changed``, test the new return value ``has_drift`` instead.
       - ldap_sync playbook - without ``plan``, it writes no reports to ``output_dir``, so use ``check_drift`` for those. It also no longer creates a mapped group.
+      - >-
+        An entry of the type ``table`` with a pattern, ``allow_bypass`` and only hidden names under ``columns`` grants nothing, and accepts only columns of those
+        names in other tables. If yours is meant for views of the hidden column, change its type to ``view``. If such an entry names a table or a view, it wins over
+        an entry that hides the column with a pattern, so delete it if the column should stay hidden.
       - The warning ``removed_user_declared`` replaces ``removed_user_keeps_login``.
       minor_changes:
       - A plan that gives LOGIN to an existing role lists that under "Needs attention". It needs no approval.
+      - >-
+        The guard for migrations looks in every schema in which the role has a pattern, and stops a new column whose name contains a hidden one. Its hint also has an
+        entry that lets every rebuild of the table pass. It no longer stops for a table that shares only some columns with a closed one, or because a closed pattern
+        matches nothing. It therefore misses the newest table of a schema if that has no key and is renamed out of such a pattern.
       - The summary counts the memberships that a run leaves to a directory, and ``skipped_changes`` lists them with the reason ``directory``.
       - pg_role_reconcile - with ``databases``, the top level of the result has the ``skipped_changes`` of all parts.
       - |-
         Hints:
 
+        - Beside a closing entry, hints and the comments of exports recommend ``future: false``. An offered entry repeats a schema pattern, or goes into its profile.
+        - If a hidden column is missing, the hint names the tables that have such a column.
         - The guard for an omitted ``password_valid_until`` or ``connection_limit`` prints the value that keeps the lock.
         - If an approval is stale and the plan disables or retires a login, the hint points to the procedure for an incident.
         - For ``pg_stat_statements.track = all``, it names the line for the admin login's ``config``, without which the suggested setting became a leftover.

@@ -65,7 +65,7 @@ class Reader:
         # A superuser's views cause a warning of their own.
         others = [each for each in played.warnings if not each.startswith('privileges of superuser "postgres"')]
         assert (played.status, len(others)) == (0, warnings), played.output
-        if STEPS[self.position].language == "text":
+        if self.position < len(STEPS) and STEPS[self.position].language == "text":
             played.check_shows(self.take("text").text)
         return played
 
@@ -90,9 +90,8 @@ def test_guide_keeps_the_column_and_other_tenants_unreadable(
     db: Database, admin_login: AdminLogin, tmp_path: Path
 ) -> None:
     reader = Reader(db, tmp_path, admin_login().get("login_user", "postgres"))
-    apply, check_drift = (
-        next(each.text for each in STEPS if f".{name} -e" in each.text) for name in ("apply", "check_drift")
-    )
+    apply = next(each.text for each in STEPS if ".apply -e" in each.text)
+    check_drift = apply.replace(".apply -e", ".check_drift -e")
     reader.execute(SETUP.text + ROWS)
 
     # 1. The export accepts the leak.
@@ -117,24 +116,20 @@ def test_guide_keeps_the_column_and_other_tenants_unreadable(
     reader.execute("CREATE VIEW reports.later AS SELECT count(*) FROM sales.orders")
     assert can(db, "acme", "TABLE reports.later")
 
-    # 4. Neither the later view nor a new partition is drift.
-    reader.execute(reader.take("sql").text + "INSERT INTO sales.orders VALUES ('acme', 2027, 4), ('globex', 2027, 8)")
-    reader.run()
-    assert reader.play(apply).changed == 1 and can(db, "support", "TABLE sales.orders_2027")
-    check_protection(db, "email")
+    assert reader.play(check_drift).status == 0
 
-    # 5. A plain rename fails the run, and one that reuses the name stops at the guard.
-    rename, add = reader.take("sql").text.splitlines()
-    reader.execute(rename)
-    assert "object_missing" in reader.play(apply).output
-    reader.execute(add)
+    # 4. A pattern would grant the history table's addresses, until the hint's first entry hides the name.
+    reader.edit()
+    reader.execute(reader.take("sql").text + "INSERT INTO sales.orders VALUES ('acme', 2027, 4), ('globex', 2027, 8)")
     guarded = reader.run(warnings=1)
     assert "unsafe_plan" in reader.play(apply).output
-    check_protection(db, "email", "old_email")
-    assert guarded.warnings[-1].endswith(reader.edit().strip().removeprefix("- "))
+    assert not can(db, "support", "SELECT id FROM sales.history")
+    assert f"add to grants: {reader.edit().strip().removeprefix('- ')}. To accept" in guarded.warnings[-1]
     reader.run()
-    assert reader.play(apply).changed == 0
-    check_protection(db, "email", "old_email")
+    assert can(db, "support", "TABLE sales.orders_2027", "SELECT id FROM sales.history")
+    assert not can(db, "support", "SELECT email FROM sales.history")
+    check_protection(db, "email")
+    assert reader.play(check_drift).status == 0
     assert reader.position == len(STEPS)
 
 

@@ -4,12 +4,21 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The SQL that defines which relations a view or another rule uses, and with whose privileges.
+"""Read which relations a view or another rule uses, and with whose privileges. No view is locked.
 
-Each fragment expects ``pg_rewrite AS r``, joined with the rule's relation as ``pg_class AS c``.
+Each SQL fragment expects ``pg_rewrite AS r``, joined with the rule's relation as ``pg_class AS c``.
 """
 
 from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from ..common.failure import Failure
+from ..db.queries import Query, Rows
+from ..model.rules import WHOLE_ROW, Rule, Rules, Use
 
 #: Whether the relation is a view with ``security_invoker``. CASE keeps other options from being cast.
 SECURITY_INVOKER = """EXISTS (
@@ -27,7 +36,129 @@ MENTIONS = "d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclas
 
 #: A FROM item with each ``part`` of the rule's query tree that starts with the OID of a relation in a range table. A
 #: name cannot pass for one, because the tree escapes its spaces and never has a number after it.
-RANGE_TABLE_PARTS = "unnest((string_to_array(r.ev_action::text, ':relid '))[2:]) AS part WHERE left(part, 1) ~ '[1-9]'"
+_RANGE_TABLE_PARTS = "unnest((string_to_array(r.ev_action::text, ':relid '))[2:]) AS part WHERE left(part, 1) ~ '[1-9]'"
 
 #: The OIDs of these relations, including system catalogs, with repetitions. The outermost query's come first.
-SOURCES = f"ARRAY(SELECT split_part(part, ' ', 1)::oid FROM {RANGE_TABLE_PARTS})"
+SOURCES = f"ARRAY(SELECT split_part(part, ' ', 1)::oid FROM {_RANGE_TABLE_PARTS})"
+
+# Most views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
+_VIEWS = f"""
+WITH options AS (
+    SELECT reloptions, {SECURITY_INVOKER} AS is_invoker
+    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v') AS c OFFSET 0
+)
+SELECT json_agg(json_build_array(
+    c.oid::int8, c.relowner::int8, c.relkind = 'm', o.is_invoker IS TRUE, {SOURCES}::int8[]
+))::text
+FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
+LEFT JOIN options AS o ON o.reloptions = c.reloptions
+WHERE c.oid >= 16384 AND c.relpersistence <> 't'
+"""
+
+#: The privileges that a rule needs on each relation. From PostgreSQL 16, they are in a list after the range table.
+USES = f"""(
+    SELECT json_agg(json_build_array(
+        split_part(part, ' ', 1)::int8, split_part(split_part(part, ' :requiredPerms ', 2), '}}', 1)
+    ))::text
+    FROM {_RANGE_TABLE_PARTS} AND (strpos(part, ' :perminfoindex ') = 0 OR strpos(part, ' :requiredPerms ') > 0)
+)"""
+
+_PERMISSIONS = re.compile(
+    r"(\d+) :checkAsUser \d+ :selectedCols \(b([ \d]*)\) :insertedCols \(b([ \d]*)\) :updatedCols \(b([ \d]*)\)"
+)
+
+#: A query tree adds this to the number of a column, to make room for the system columns.
+_COLUMN_OFFSET = 7
+
+#: The bits of requiredPerms (parsenodes.h).
+_PRIVILEGE_BITS = {"SELECT": 2, "INSERT": 1, "UPDATE": 4, "DELETE": 8}
+
+_RULE_COMMAND = "CASE r.ev_type WHEN '2' THEN 'UPDATE' WHEN '3' THEN 'INSERT' ELSE 'DELETE' END"
+
+# The third column says whether one of the rule's actions is a SELECT, whose rows go to the client.
+_RULES = f"""
+SELECT r.ev_class::int8, {_RULE_COMMAND}, r.ev_action::text ~ '(^[(]|[}}] )[{{]QUERY :commandType 1 ', {USES}
+FROM pg_rewrite AS r JOIN pg_class AS c ON c.oid = r.ev_class
+WHERE r.ev_type <> '1' AND c.oid >= 16384 AND c.relpersistence <> 't'
+"""
+
+# A trigger's function writes as the current user, unless it is SECURITY DEFINER.
+_REPLACED = f"""
+SELECT r.ev_class::int8, {_RULE_COMMAND} FROM pg_rewrite AS r
+WHERE r.ev_type <> '1' AND r.is_instead AND r.ev_qual::text = '<>'
+UNION
+SELECT t.tgrelid::int8, e.command FROM pg_trigger AS t JOIN pg_proc AS p ON p.oid = t.tgfoid AND NOT p.prosecdef
+JOIN (VALUES (4, 'INSERT'), (8, 'DELETE'), (16, 'UPDATE')) AS e(bit, command) ON t.tgtype & e.bit <> 0
+WHERE t.tgtype & 64 <> 0
+"""
+
+# PostgreSQL does not promise a format for query trees, so one with a known meaning is read along with the others.
+_SAMPLE = f"""
+SELECT 'pg_authid'::regclass::int8, {SOURCES}::int8[], {USES}
+FROM pg_rewrite AS r WHERE r.ev_class = 'pg_shadow'::regclass
+"""
+
+#: The queries whose results ``decode_rules`` takes.
+RULE_QUERIES: Sequence[Query] = [(query, ()) for query in (_VIEWS, _RULES, _REPLACED, _SAMPLE)]
+
+
+class _View(NamedTuple):
+    oid: int
+    owner: int
+    is_materialized: bool
+    is_invoker: bool
+    sources: list[int]
+
+
+def decode_rules(results: Sequence[Rows], *, strict: bool = True) -> Rules:
+    """Return the views and rules in the results of ``RULE_QUERIES``.
+
+    Args:
+        results: The rows of each query.
+        strict: False for a caller that an expiry depends on, which gets whatever is understood.
+
+    Raises:
+        Failure: The server stores its queries in an unknown format.
+    """
+    ((views,),), rules, replaced, (sample,) = results
+    if strict:
+        _check_format(*sample)
+    definitions = [_View(*row) for row in json.loads(views or "[]")]
+    return Rules(
+        sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in definitions},
+        owners={view.oid: view.owner for view in definitions},
+        invokers=frozenset(view.oid for view in definitions if view.is_invoker),
+        materialized=frozenset(view.oid for view in definitions if view.is_materialized),
+        rules=tuple(_decode_commands(rules)),
+        replaced=frozenset(replaced),
+    )
+
+
+def _check_format(table: int, sources: list[int], uses: str | None) -> None:
+    """Check that the query of pg_shadow is understood to read some columns of pg_authid, which is ``table``."""
+    decoded = [(use.privilege, WHOLE_ROW in use.columns) for use in decode_uses(uses) if use.relation == table]
+    if table not in sources or decoded != [("SELECT", False)]:
+        raise Failure(
+            "not_supported",
+            "cannot tell which tables the views read, because this server stores queries in an unknown format",
+            hint="Upgrade this collection, or report the server's version.",
+        )
+
+
+def _decode_commands(rows: Rows) -> Iterator[Rule]:
+    for relation, command, returns_rows, uses in rows:
+        for use in decode_uses(uses):
+            # OLD and NEW count as reading the rule's own relation.
+            if returns_rows or (use.relation, use.privilege) != (relation, "SELECT"):
+                yield Rule(relation, command, use)
+
+
+def decode_uses(text: str | None) -> Iterator[Use]:
+    """Yield the uses in a value of ``USES``. A form that is not understood counts as every use of the relation."""
+    for relation, permissions in json.loads(text or "[]"):
+        match = _PERMISSIONS.match(permissions)
+        columns = dict(zip(_PRIVILEGE_BITS, match.groups()[1:])) if match else {}
+        for privilege, bit in _PRIVILEGE_BITS.items():
+            if match is None or int(match[1]) & bit:
+                numbers = columns.get(privilege, str(WHOLE_ROW + _COLUMN_OFFSET)).split()
+                yield Use(relation, privilege, frozenset(int(number) - _COLUMN_OFFSET for number in numbers))

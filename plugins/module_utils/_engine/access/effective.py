@@ -113,7 +113,7 @@ class EffectiveAccess(Grants):
     def _find_candidates(self) -> set[ObjectId]:
         """Return the objects that can have conditions."""
         code = self.code_use
-        relations = {definition.view for definition in code.views}
+        relations = set(code.view_needs)
         relations.update(code.row_security)
         for relation, _privilege in (*code.relation_calls, *code.foreign_keys):
             relations.add(relation)

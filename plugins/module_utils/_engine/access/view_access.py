@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
-from ..model.code_use import ViewUse
 from ..model.not_read import require
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
@@ -48,48 +47,46 @@ class ViewAccess:
 
     def __init__(self, grants: Grants, prerequisites: _Prerequisites) -> None:
         self._roles = grants.roles
-        self._definitions = {definition.view: definition for definition in require(grants.state.code_use).views}
+        self._code = require(grants.state.code_use)
         self._prerequisites = prerequisites
         self._lookup = prerequisites.lookup
 
     def check_view(self, level: int, view: LocatedObject, privilege: str) -> Iterator[Obstacle]:
         """Yield the reasons why holders of a privilege on a view cannot use it."""
-        definition = self._definitions.get(view.item.oid)
-        if definition is None:
+        needs = self._code.view_needs.get(view.item.oid)
+        if needs is None:
             return
         if privilege == "SELECT":
-            for obstacles in self._check_sources(level, view, definition, privilege):
+            for obstacles in self._check_sources(level, view, privilege):
                 # A table without visible rows does not imply an empty view.
                 yield from (obstacle for obstacle in obstacles if obstacle.raises)
         elif privilege in UPDATABLE_BITS:
             command = UPDATABLE_BITS[privilege]
-            _without_triggers, updatable = definition.updatable
-            if not updatable & command:
+            if not needs.updatable & command:
                 yield Obstacle("not_updatable", f"view {view.label} is not updatable", self._roles.all, absolute=True)
                 return
-            if definition.instead & command:
+            if needs.instead & command:
                 # A trigger or rule replaces the statement, and its requirements are unknown.
                 return
-            yield from _intersect(self._check_sources(level, view, definition, privilege))
+            yield from _intersect(self._check_sources(level, view, privilege))
         else:
             return
         if level == IMMEDIATE:
             yield from self._prerequisites.check_calls(view, privilege)
 
-    def _check_sources(
-        self, level: int, view: LocatedObject, definition: ViewUse, privilege: str
-    ) -> list[list[Obstacle]]:
-        """Return the obstacles for each relation in the view's query."""
-        return [list(self._check_source(level, view, definition, oid, privilege)) for oid in definition.sources]
+    def _check_sources(self, level: int, view: LocatedObject, privilege: str) -> list[list[Obstacle]]:
+        """Return the obstacles for each relation in the view's query, except system catalogs."""
+        sources = filter(
+            self._code.view_needs[view.item.oid].columns.__contains__, self._code.views.sources[view.item.oid]
+        )
+        return [list(self._check_source(level, view, oid, privilege)) for oid in sources]
 
-    def _check_source(
-        self, level: int, view: LocatedObject, definition: ViewUse, oid: int, privilege: str
-    ) -> Iterator[Obstacle]:
+    def _check_source(self, level: int, view: LocatedObject, oid: int, privilege: str) -> Iterator[Obstacle]:
         source = self._lookup.find_relation(oid)
         if source is None:
             return
-        columns = definition.sources[oid]
-        if definition.security_invoker:
+        columns = self._code.view_needs[view.item.oid].columns[oid]
+        if view.item.oid in self._code.views.invokers:
             owner = None
             permitted = self._lookup.find_permitted(level, source, privilege, columns)
         else:
@@ -110,7 +107,7 @@ class ViewAccess:
 def _intersect(by_source: Sequence[Sequence[Obstacle]]) -> Iterator[Obstacle]:
     """Yield the obstacles, restricted to the roles that cannot write to any of the view's relations.
 
-    A write goes to only one of them, and pg_depend does not record which.
+    A write goes to only one of them.
     """
     affected = failing = blocked = EVERY_ROLE
     for obstacles in by_source:

@@ -11,12 +11,12 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Collection
-from dataclasses import fields, replace
+from dataclasses import replace
 
-from ..db.queries import Reader
+from ..db.queries import Reader, combine, query_rows
 from ..model.row_sources import Catalog, Column, ColumnUse, RowSources, ViewColumns
 from .code_use import POLICIES, ROW_SECURITY, decode_row_security
-from .rules import RULE_QUERIES, SOURCES, USES, decode_rules, decode_uses
+from .rules import SOURCES, USES, decode_uses, query_rules
 
 _PARENTS = """
 SELECT json_agg(json_build_array(inhrelid::int8, inhparent::int8))::text
@@ -64,19 +64,15 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
     """
     if not needed:
         return RowSources()
-    secured, policies, catalogs, ((inheritance,),), *stored = yield [
-        *((query, ()) for query in (ROW_SECURITY, POLICIES, _CATALOGS)),
-        (_PARENTS, (restricts,)),
-        *RULE_QUERIES,
-    ]
-    rules = decode_rules(stored)
+    queries = [(ROW_SECURITY, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
+    rules, (secured, policies, catalogs, ((inheritance,),)) = yield from combine(query_rules(), query_rows(queries))
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
     rules = replace(rules, invokers=rules.invokers | {oid for oid, _schema, calls, _columns in catalogs if calls})
     closed = {oid: Catalog(schema, tuple(columns)) for oid, schema, _calls, columns in catalogs}
     return RowSources(
-        **{each.name: getattr(rules, each.name) for each in fields(rules)},
+        **rules.get_fields(),
         row_security=decode_row_security(secured, policies, ()),
         parents=dict(parents),
         catalogs={oid: catalog for oid, catalog in closed.items() if oid in rules.users},

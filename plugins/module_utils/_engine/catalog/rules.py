@@ -13,12 +13,12 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from ..common.failure import Failure
-from ..db.queries import Query, Rows
-from ..model.rules import WHOLE_ROW, Rule, Rules, Use
+from ..db.queries import Reader, Rows, combine, query_rows
+from ..model.rules import WHOLE_ROW, Rule, Rules, Use, Views
 
 #: Whether the relation is a view with ``security_invoker``. CASE keeps other options from being cast.
 SECURITY_INVOKER = """EXISTS (
@@ -98,9 +98,6 @@ SELECT 'pg_authid'::regclass::int8, {SOURCES}::int8[], {USES}
 FROM pg_rewrite AS r WHERE r.ev_class = 'pg_shadow'::regclass
 """
 
-#: The queries whose results ``decode_rules`` takes.
-RULE_QUERIES: Sequence[Query] = [(query, ()) for query in (_VIEWS, _RULES, _REPLACED, _SAMPLE)]
-
 
 class _View(NamedTuple):
     oid: int
@@ -110,28 +107,29 @@ class _View(NamedTuple):
     sources: list[int]
 
 
-def decode_rules(results: Sequence[Rows], *, strict: bool = True) -> Rules:
-    """Return the views and rules in the results of ``RULE_QUERIES``.
+def query_views() -> Reader[Views]:
+    """Return the queries of the views and materialized views, as far as their format is understood."""
+    (((text,),),) = yield [(_VIEWS, ())]
+    views = [_View(*row) for row in json.loads(text or "[]")]
+    return Views(
+        sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in views},
+        owners={view.oid: view.owner for view in views},
+        invokers=frozenset(view.oid for view in views if view.is_invoker),
+        materialized=frozenset(view.oid for view in views if view.is_materialized),
+    )
 
-    Args:
-        results: The rows of each query.
-        strict: False for a caller that an expiry depends on, which gets whatever is understood.
+
+def query_rules(*, strict: bool = True) -> Reader[Rules]:
+    """Return the views and the other rules.
 
     Raises:
-        Failure: The server stores its queries in an unknown format.
+        Failure: The server stores its queries in an unknown format, and the caller is ``strict``.
     """
-    ((views,),), rules, replaced, (sample,) = results
+    commands = [(query, ()) for query in (_RULES, _REPLACED, _SAMPLE)]
+    views, (rules, replaced, (sample,)) = yield from combine(query_views(), query_rows(commands))
     if strict:
         _check_format(*sample)
-    definitions = [_View(*row) for row in json.loads(views or "[]")]
-    return Rules(
-        sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in definitions},
-        owners={view.oid: view.owner for view in definitions},
-        invokers=frozenset(view.oid for view in definitions if view.is_invoker),
-        materialized=frozenset(view.oid for view in definitions if view.is_materialized),
-        rules=tuple(_decode_commands(rules)),
-        replaced=frozenset(replaced),
-    )
+    return Rules(**views.get_fields(), rules=tuple(_decode_commands(rules)), replaced=frozenset(replaced))
 
 
 def _check_format(table: int, sources: list[int], uses: str | None) -> None:

@@ -13,28 +13,21 @@ from typing import NamedTuple
 
 from .acl import Acl
 from .object_id import ObjectId
+from .rules import Views
 
 
-class ViewUse(NamedTuple):
-    """The relations that a view uses.
+class ViewNeeds(NamedTuple):
+    """The commands that a view accepts, and the columns on which it needs privileges.
 
     Attributes:
-        view: The view's OID.
-        schema: The OID of its schema.
-        security_invoker: Whether it uses them with the privileges of the current user instead of its owner.
-        updatable: The bit masks from ``pg_relation_is_updatable``, without and with triggers.
-        relations: The OID, schema OID and columns of each relation that its query and rules mention.
+        updatable: The bit mask from ``pg_relation_is_updatable``, with triggers.
         instead: A mask of the commands that an INSTEAD trigger or rule handles.
-        sources: The columns that its query reads, by relation OID.
+        columns: The names of the columns that its query mentions, by the OID of each relation but the system catalogs.
     """
 
-    view: int
-    schema: int
-    security_invoker: bool
-    updatable: tuple[int, int]
-    relations: tuple[tuple[int, int, tuple[str, ...]], ...]
-    instead: int = 0
-    sources: Mapping[int, tuple[str, ...]] = {}
+    updatable: int
+    instead: int
+    columns: Mapping[int, tuple[str, ...]]
 
 
 class Clause(NamedTuple):
@@ -94,7 +87,8 @@ class CodeUse(NamedTuple):
     """The objects that views, functions and constraints depend on at run time, by OID.
 
     Attributes:
-        views: All views.
+        views: The relations that views read.
+        view_needs: By view, without the materialized ones.
         trigger_functions: Functions that only triggers call.
         definers: SECURITY DEFINER routines.
         referenced: Functions and relations that stored expressions use, which needs no USAGE on their schemas.
@@ -105,7 +99,8 @@ class CodeUse(NamedTuple):
         parents: By table, each table that it inherits from, and whether it is a partition of that table.
     """
 
-    views: tuple[ViewUse, ...] = ()
+    views: Views = Views()
+    view_needs: Mapping[int, ViewNeeds] = {}
     trigger_functions: frozenset[int] = frozenset()
     referenced: frozenset[ObjectId] = frozenset()
     relation_calls: Mapping[tuple[int, str], list[RelationCall]] = {}

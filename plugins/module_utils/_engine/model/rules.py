@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from functools import cached_property
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ..common.grouping import group_by
 
@@ -45,22 +45,40 @@ class Link(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Rules:
-    """The stored queries of a database, by the OIDs of their relations.
+class Views:
+    """The queries of a database's views and materialized views, by OID.
 
     Attributes:
         sources: The relations that each view or materialized view reads. An updatable view writes to the first.
         owners: The owner of each view or materialized view.
         invokers: The views with ``security_invoker``.
         materialized: The materialized views.
-        rules: The rules other than the queries of views.
-        replaced: The views and commands for which a rule or a trigger writes instead of the view.
     """
 
     sources: Mapping[int, Sequence[int]] = field(default_factory=dict)
     owners: Mapping[int, int] = field(default_factory=dict)
     invokers: frozenset[int] = frozenset()
     materialized: frozenset[int] = frozenset()
+
+    @cached_property
+    def readers(self) -> Mapping[int, Sequence[int]]:
+        """The inverse of ``sources``."""
+        return invert(self.sources)
+
+    def get_fields(self) -> dict[str, Any]:
+        """Return the arguments with which a subclass describes the same relations."""
+        return {each.name: getattr(self, each.name) for each in fields(self)}
+
+
+@dataclass(frozen=True)
+class Rules(Views):
+    """The queries of the views, and the rules for INSERT, UPDATE and DELETE.
+
+    Attributes:
+        rules: The rules other than the queries of views.
+        replaced: The views and commands for which a rule or a trigger writes instead of the view.
+    """
+
     rules: Sequence[Rule] = ()
     replaced: frozenset[tuple[int, str]] = frozenset()
 
@@ -76,11 +94,6 @@ class Rules:
     def users(self) -> Mapping[int, Sequence[int]]:
         """The inverse of ``used``."""
         return invert(self.used)
-
-    @cached_property
-    def readers(self) -> Mapping[int, Sequence[int]]:
-        """The inverse of ``sources``."""
-        return invert(self.sources)
 
     @cached_property
     def _rules_by_use(self) -> Mapping[tuple[int, str], Sequence[Rule]]:

@@ -94,7 +94,7 @@ class ObjectGraph:
 
         self.parents: dict[int, list[LocatedObject]] = defaultdict(list)
         self._children: dict[int, list[int]] = defaultdict(list)
-        self._updatable = {definition.view: definition.updatable[1] for definition in access.code_use.views}
+        self._updatable = {view: needs.updatable for view, needs in access.code_use.view_needs.items()}
         self._links: dict[Operation, list[_Link]] = defaultdict(list)
         self._add_links(links)
 

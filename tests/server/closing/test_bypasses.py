@@ -32,6 +32,11 @@ ROW_CASES = {
         "CREATE VIEW p.v WITH (security_invoker) AS TABLE s.t; CREATE MATERIALIZED VIEW s.v AS TABLE p.v",
         ["s.v"],
     ),
+    "materialized function": (
+        "CREATE FUNCTION p.rows() RETURNS SETOF s.t LANGUAGE sql AS 'TABLE s.t';"
+        " CREATE MATERIALIZED VIEW s.v AS SELECT note FROM p.rows()",
+        ["s.v"],
+    ),
     "forced": ("ALTER TABLE s.t FORCE ROW LEVEL SECURITY; CREATE VIEW s.v AS TABLE s.t", []),
     "forced, with a policy for the owner": (
         "ALTER TABLE s.t FORCE ROW LEVEL SECURITY; CREATE POLICY more ON s.t TO owner USING (id > 0);"
@@ -74,6 +79,22 @@ COLUMN_CASES = {
         "VIEW s.v AS SELECT note FROM s.t TABLESAMPLE system((SELECT 100 + count(*) FROM s.u))",
         True,
     ),
+}
+
+#: The query of s.v, and whether it shows the hidden column. p.rows() and p.first() return rows of the table.
+FUNCTION_CASES = {
+    "all columns": ("MATERIALIZED VIEW s.v AS SELECT * FROM p.rows()", True),
+    "other column": ("MATERIALIZED VIEW s.v AS SELECT id FROM p.rows()", False),
+    "count": ("MATERIALIZED VIEW s.v AS SELECT count(*) FROM p.rows()", False),
+    "whole row": ("MATERIALIZED VIEW s.v AS SELECT id, to_jsonb(r) FROM p.rows() AS r", True),
+    "select list": ("MATERIALIZED VIEW s.v AS SELECT p.rows()::text", True),
+    "field": ("MATERIALIZED VIEW s.v AS SELECT (p.first()).note", True),
+    "other field": ("MATERIALIZED VIEW s.v AS SELECT (p.first()).id", False),
+    "beside the table": ("MATERIALIZED VIEW s.v AS SELECT t.id, r.note FROM s.t, p.rows() AS r", True),
+    "through a view": ("VIEW p.v AS SELECT * FROM p.rows(); CREATE MATERIALIZED VIEW s.v AS TABLE p.v", True),
+    "below a view": ("MATERIALIZED VIEW p.m AS SELECT * FROM p.rows(); CREATE VIEW s.v AS TABLE p.m", True),
+    "not materialized": ("VIEW s.v AS SELECT * FROM p.rows()", False),
+    "only the row type": ("MATERIALIZED VIEW s.v AS SELECT * FROM json_populate_record(NULL::s.t, '{}')", False),
 }
 
 INVOKER = "CREATE VIEW s.v WITH (security_invoker) AS TABLE s.t"
@@ -146,6 +167,30 @@ def test_guard_agrees_with_the_columns_that_a_login_gets(db: Database, admin: di
     definition, shows = COLUMN_CASES[case]
     as_owner(db, "CREATE TABLE p.child () INHERITS (s.t); INSERT INTO p.child TABLE s.t")
     as_owner(db, "CREATE VIEW p.wide AS TABLE s.t", f"CREATE {definition}")
+    assert list_guarded(db, {"grants": [EVERYTHING, HIDE]}, admin) == (["s.v"] if shows else [])
+    assert sees_ben(db) == shows
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    "case",
+    [
+        pytest.param(
+            case, marks=() if case in {"other field", "whole row", "through a view"} else pytest.mark.slow(ci=False)
+        )
+        for case in FUNCTION_CASES
+    ],
+)
+def test_materialized_view_reads_the_table_that_a_function_returns(
+    db: Database, admin: dict[str, Any], case: str
+) -> None:
+    definition, shows = FUNCTION_CASES[case]
+    as_owner(
+        db,
+        "CREATE FUNCTION p.rows() RETURNS SETOF s.t LANGUAGE sql AS 'TABLE s.t'",
+        "CREATE FUNCTION p.first() RETURNS s.t LANGUAGE sql AS 'SELECT * FROM s.t ORDER BY id DESC'",
+        f"CREATE {definition}",
+    )
     assert list_guarded(db, {"grants": [EVERYTHING, HIDE]}, admin) == (["s.v"] if shows else [])
     assert sees_ben(db) == shows
 

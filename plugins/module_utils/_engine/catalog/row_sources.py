@@ -13,10 +13,11 @@ from collections import defaultdict
 from collections.abc import Collection
 from dataclasses import replace
 
+from ..common.grouping import group_by
 from ..db.queries import Reader, combine, query_rows
 from ..model.row_sources import Catalog, Column, ColumnUse, RowSources, ViewColumns
 from .code_use import POLICIES, ROW_SECURITY, decode_row_security
-from .rules import SOURCES, USES, decode_uses, query_rules
+from .rules import RETURNED_COLUMNS, SOURCES, USES, decode_uses, query_rules
 
 _PARENTS = """
 SELECT json_agg(json_build_array(inhrelid::int8, inhparent::int8))::text
@@ -83,13 +84,19 @@ def query_column_use(relations: Collection[int]) -> Reader[ColumnUse]:
     """Return the columns of the relations with these OIDs, and those that the views among them use and return."""
     if not relations:
         return ColumnUse()
-    columns, definitions = yield [(query, (sorted(relations),)) for query in (_COLUMN_NAMES, _VIEW_COLUMNS)]
+    columns, definitions, returned = yield [
+        *((query, (sorted(relations),)) for query in (_COLUMN_NAMES, _VIEW_COLUMNS)),
+        (RETURNED_COLUMNS, ()),
+    ]
+    from_functions = group_by(returned, lambda row: row[0])
     names = {oid: dict(json.loads(text)) for oid, text in columns}
     views = {}
     for view, uses, text in definitions:
         used: dict[int, set[int]] = defaultdict(set)
         for use in decode_uses(uses):
             used[use.relation] |= use.columns
+        for _view, relation, numbers in from_functions.get(view, ()):
+            used[relation].update(numbers)
         targets = json.loads(text or "[]")
         origins: dict[int, set[Column | None]] = defaultdict(set)
         for number, relation, column in targets if all(targets) else ():

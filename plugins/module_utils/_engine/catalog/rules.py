@@ -55,6 +55,37 @@ LEFT JOIN options AS o ON o.reloptions = c.reloptions
 WHERE c.oid >= 16384 AND c.relpersistence <> 't'
 """
 
+#: Each materialized view with the columns that it takes from the results of functions that return the rows of a
+#: relation. REFRESH calls them as the owner, also in the views below, whereas a view's reader calls them itself.
+#: pg_depend has no row for a use of the whole result, which the query tree shows as a variable without a column number,
+#: or as a call outside FROM from which no field is selected.
+RETURNED_COLUMNS = f"""
+WITH RECURSIVE returned(view, relation, number) AS (
+    SELECT r.ev_class, t.typrelid, used.number
+    FROM pg_proc AS p
+    JOIN pg_type AS result ON result.oid = p.prorettype
+    JOIN pg_type AS t ON t.oid IN (result.oid, result.typelem, result.typbasetype)
+    JOIN pg_depend AS f ON f.refclassid = 'pg_proc'::regclass AND f.refobjid = p.oid
+    JOIN pg_rewrite AS r ON f.classid = 'pg_rewrite'::regclass AND r.oid = f.objid AND r.ev_type = '1'
+    CROSS JOIN LATERAL (
+        SELECT d.refobjsubid FROM pg_depend AS d WHERE {MENTIONS} AND d.refobjid = t.typrelid AND d.refobjsubid > 0
+        UNION ALL
+        SELECT {WHOLE_ROW} WHERE strpos(r.ev_action::text, ':varattno 0 :vartype ' || t.oid || ' ') > 0
+           OR r.ev_action::text ~ ('(?<!:funcexpr |FIELDSELECT :arg )[{{]FUNCEXPR :funcid ' || p.oid || ' ')
+    ) AS used(number)
+    WHERE p.oid >= 16384 AND t.typrelid <> 0
+    UNION
+    SELECT r.ev_class, relation, number
+    FROM returned JOIN pg_class AS c ON c.oid = view AND c.relkind = 'v'
+    JOIN pg_depend AS d ON d.refobjid = view JOIN pg_rewrite AS r ON {MENTIONS} AND r.ev_type = '1'
+    WHERE view = ANY({SOURCES})
+)
+SELECT view::int8, relation::int8, array_agg(number)
+FROM returned JOIN pg_class AS c ON c.oid = view AND c.relkind = 'm'
+JOIN pg_class AS s ON s.oid = relation AND s.relkind <> 'c'
+GROUP BY view, relation
+"""
+
 #: The privileges that a rule needs on each relation. From PostgreSQL 16, they are in a list after the range table.
 USES = f"""(
     SELECT json_agg(json_build_array(
@@ -109,10 +140,13 @@ class _View(NamedTuple):
 
 def query_views() -> Reader[Views]:
     """Return the queries of the views and materialized views, as far as their format is understood."""
-    (((text,),),) = yield [(_VIEWS, ())]
+    ((text,),), returned = yield [(_VIEWS, ()), (RETURNED_COLUMNS, ())]
     views = [_View(*row) for row in json.loads(text or "[]")]
+    sources = {view.oid: view.sources for view in views}
+    for view, relation, _columns in returned:
+        sources[view].append(relation)
     return Views(
-        sources={view.oid: [oid for oid in dict.fromkeys(view.sources) if oid != view.oid] for view in views},
+        sources={view: [oid for oid in dict.fromkeys(oids) if oid != view] for view, oids in sources.items()},
         owners={view.oid: view.owner for view in views},
         invokers=frozenset(view.oid for view in views if view.is_invoker),
         materialized=frozenset(view.oid for view in views if view.is_materialized),

@@ -50,6 +50,7 @@ class Views:
 
     Attributes:
         sources: The relations that each view or materialized view reads. An updatable view writes to the first.
+            A materialized view also reads a relation whose rows it takes from a function.
         owners: The owner of each view or materialized view.
         invokers: The views with ``security_invoker``.
         materialized: The materialized views.

@@ -508,6 +508,12 @@ READS = {
         "TABLE api.m",
         'SELECT on api.m, whose refresh runs api.peek() as "owner"',
     ),
+    "materialized_view_of_a_constant": (
+        "CREATE MATERIALIZED VIEW api.m AS SELECT table_to_xml('billing.invoices', true, true, '')::text;"
+        "GRANT SELECT ON api.m TO etl",
+        "TABLE api.m",
+        "SELECT on api.m, a materialized view of billing.invoices",
+    ),
     "view_whose_owner_has_a_column": (
         "CREATE VIEW api.v AS SELECT status FROM billing.invoices;"
         "ALTER VIEW api.v OWNER TO team; GRANT SELECT (status) ON billing.invoices TO team; GRANT SELECT ON api.v TO etl",
@@ -606,6 +612,12 @@ def test_indirect_reads_are_reported(db: Database, setup: str, attempt: str, wor
     warnings = db.changes_nothing(NO_READ).warnings
     assert "open" in read_as_etl(db, attempt)
     check_reported(warnings, words)
+
+
+def test_view_that_only_names_a_table_does_not_read_it(db: Database) -> None:
+    view = "CREATE VIEW api.v AS SELECT pg_relation_size('billing.invoices'); GRANT SELECT ON api.v TO etl"
+    db.sql(BILLING, view)
+    assert db.changes_nothing(NO_READ).warnings == []
 
 
 def test_rule_on_a_view_can_write_with_another_statement(db: Database) -> None:

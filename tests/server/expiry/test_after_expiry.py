@@ -518,7 +518,8 @@ def test_only_a_view_of_its_table_keeps_the_usage_on_a_sequence(
     db: Database, admin: dict[str, Any], table: str
 ) -> None:
     as_owner(db, "CREATE TABLE s.parcel (id serial)")
-    as_owner(db, f"CREATE VIEW s.inner_view AS TABLE s.{table}; CREATE VIEW s.v AS TABLE s.inner_view")
+    as_owner(db, f"CREATE VIEW s.inner_view AS SELECT id, pg_relation_size('s.parcel') FROM s.{table}")
+    as_owner(db, "CREATE VIEW s.v AS TABLE s.inner_view")
     grants = [select_entry("ann", "parcel", SOON, privileges="INSERT"), select_entry("ann", "v", privileges="INSERT")]
     db.converge({**MANAGED, "grants": grants}, approve=True, **admin)
     expire(db, admin)

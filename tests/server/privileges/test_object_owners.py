@@ -297,3 +297,21 @@ def test_view_of_a_foreign_table_needs_a_user_mapping(
     db.fails(manifest, "unsafe_plan", "s.rates", 'no user mapping for server "far"', check_too=False, **admin)
     db.sql(f"CREATE USER MAPPING FOR {mapped} SERVER far")
     assert db.reconcile(manifest, **admin).changed
+
+
+@pytest.mark.parametrize("has_rule", [False, True])
+def test_only_what_uses_a_foreign_table_as_its_owner_needs_a_user_mapping(db: Database, has_rule: bool) -> None:
+    db.sql(
+        "CREATE ROLE keeper; CREATE ROLE former IN ROLE keeper; CREATE SCHEMA s AUTHORIZATION keeper",
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w; CREATE USER MAPPING FOR former SERVER far",
+        "CREATE FOREIGN TABLE s.remote (id int) SERVER far; ALTER TABLE s.remote OWNER TO keeper",
+        "CREATE VIEW s.named AS SELECT 's.remote'::regclass::text; ALTER VIEW s.named OWNER TO former",
+        "CREATE VIEW s.rates WITH (security_invoker) AS TABLE s.remote; ALTER VIEW s.rates OWNER TO former",
+    )
+    if has_rule:
+        db.sql("CREATE RULE r AS ON DELETE TO s.rates DO INSTEAD DELETE FROM s.remote")
+    manifest = {"schemas": [{"name": "s", "owner": "keeper", "enforce_owner": True}]}
+    if has_rule:
+        assert "s.named" not in db.fails(manifest, "unsafe_plan", "s.rates", "no user mapping", check_too=False).msg
+    else:
+        assert db.reconcile(manifest).changed

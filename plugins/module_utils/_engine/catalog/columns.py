@@ -63,13 +63,6 @@ WHERE t.relnamespace = ANY(%s::oid[])
 GROUP BY a.adrelid
 """
 
-_VIEW_SOURCES = """
-SELECT DISTINCT d.refobjid::int8, r.ev_class::int8
-FROM pg_rewrite AS r
-JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass
-WHERE r.ev_class >= 16384 AND d.refobjid <> r.ev_class
-"""
-
 _COLUMN_NAMES = """
 SELECT attrelid::int8, json_agg(attname)::text FROM pg_attribute
 WHERE attrelid = ANY(%s::oid[]) AND attnum > 0 AND NOT attisdropped
@@ -113,15 +106,6 @@ def query_generated_columns(names: Sequence[str]) -> Reader[Mapping[int, Mapping
     for table, source, column in rows:
         generated.setdefault(table, {}).setdefault(source, []).append(column)
     return generated
-
-
-def query_dependent_views() -> Reader[Mapping[int, Sequence[int]]]:
-    """Return the OIDs of the views whose rules refer to each relation, by its OID."""
-    (rows,) = yield [(_VIEW_SOURCES, ())]
-    views: dict[int, list[int]] = {}
-    for relation, view in rows:
-        views.setdefault(relation, []).append(view)
-    return views
 
 
 def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[int, ...]]]:

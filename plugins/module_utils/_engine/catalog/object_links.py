@@ -14,18 +14,17 @@ from __future__ import annotations
 from itertools import starmap
 
 from ..common.driver import Connection
-from ..db.queries import Query, fetch
+from ..db.queries import Query, query_rows, read_together
 from ..model.object_links import (
     DATA_READERS,
     FILE_WRITERS,
     Cascade,
     ObjectLinks,
     RelationDependency,
-    RuleUse,
     SystemGrant,
     TriggerCall,
 )
-from .rules import CHECKS_INVOKER, MENTIONS
+from .rules import MENTIONS, query_rules
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef AND oid >= 16384"
 
@@ -60,14 +59,10 @@ WHERE contype = 'f' AND e.action IN ('c', 'n', 'd')
 
 _INHERITANCE = "SELECT inhparent::int8, inhrelid::int8 FROM pg_inherits"
 
-_RULES = f"""
-SELECT DISTINCT r.ev_class::int8,
-       CASE r.ev_type WHEN '1' THEN 'SELECT' WHEN '2' THEN 'UPDATE' WHEN '3' THEN 'INSERT' ELSE 'DELETE' END,
-       d.refobjid::int8, {CHECKS_INVOKER}
-FROM pg_rewrite AS r
-JOIN pg_class AS c ON c.oid = r.ev_class
-JOIN pg_depend AS d ON {MENTIONS}
-WHERE c.oid >= 16384 AND (d.refobjid <> r.ev_class OR r.ev_type <> '1')
+_MENTIONS = f"""
+SELECT DISTINCT c.oid::int8, d.refobjid::int8
+FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid JOIN pg_depend AS d ON {MENTIONS}
+WHERE c.relkind = 'm' AND d.refobjid <> c.oid
 """
 
 # The functions and types that a relation depends on, including through operators, domains, arrays and composite types.
@@ -132,12 +127,12 @@ def read_object_links(connection: Connection) -> ObjectLinks:
         "event_triggers": (_EVENT_TRIGGERS, ()),
         "cascades": (_CASCADES, ()),
         "inheritance": (_INHERITANCE, ()),
-        "rules": (_RULES, ()),
+        "mentions": (_MENTIONS, ()),
         "dependencies": (_DEPENDENCIES, ()),
         "secured": (_SECURED, ()),
         "system_grants": (_SYSTEM_GRANTS, ([*DATA_READERS, *FILE_WRITERS],)),
     }
-    results = fetch(connection, list(queries.values()))
+    results, rules = read_together(connection, query_rows(list(queries.values())), query_rules())
     rows = {name: sorted(result) for name, result in zip(queries, results)}
     return ObjectLinks(
         definers=frozenset(oid for (oid,) in rows["definers"]),
@@ -146,7 +141,8 @@ def read_object_links(connection: Connection) -> ObjectLinks:
         event_triggers=frozenset(oid for (oid,) in rows["event_triggers"]),
         cascades=tuple(starmap(Cascade, rows["cascades"])),
         inheritance=tuple(rows["inheritance"]),
-        rules=tuple(starmap(RuleUse, rows["rules"])),
+        rules=rules,
+        mentions=tuple(rows["mentions"]),
         dependencies=tuple(starmap(RelationDependency, rows["dependencies"])),
         system_grants=tuple(starmap(SystemGrant, rows["system_grants"])),
         secured=dict(rows["secured"]),

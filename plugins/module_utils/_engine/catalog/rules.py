@@ -6,6 +6,12 @@
 
 """Read which relations a view or another rule uses, and with whose privileges. No view is locked.
 
+A rule uses the relations in its range tables. It only mentions one that it names in a constant, as in
+``pg_relation_size('t')``, because a function checks the privileges of whoever calls it. For a materialized view, that
+is the owner, and the readers differ on purpose. Assertions and the guard for user mappings must not miss a use, and
+count every mention. The check of closed access fails without having been asked for, so it counts only
+``RETURNED_COLUMNS``.
+
 Each SQL fragment expects ``pg_rewrite AS r``, joined with the rule's relation as ``pg_class AS c``.
 """
 

@@ -16,10 +16,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..catalog.columns import query_dependent_views, query_serial_sequences
+from ..catalog.columns import query_serial_sequences
 from ..catalog.default_acls import query_default_acls
 from ..catalog.inheritance import query_inheritance
 from ..catalog.objects import query_objects
+from ..catalog.rules import query_rules
 from ..common.driver import Connection
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..db.queries import read_together
@@ -50,16 +51,17 @@ def read_holdings(connection: Connection, snapshot: Snapshot) -> Holdings:
     """Return the objects and privileges in all user schemas, in one round trip that waits for no table."""
     names = {oid: schema.name for oid, schema in snapshot.schemas.items()}
     schemas = sorted(oid for oid, name in names.items() if name != STORE_SCHEMA and not is_system_schema(name))
-    groups, default_acls, inheritance, serials, views = read_together(
+    groups, default_acls, inheritance, serials, rules = read_together(
         connection,
         query_objects(schemas),
         query_default_acls(),
         query_inheritance(),
         query_serial_sequences(schemas),
-        query_dependent_views(),
+        # Nothing may stop an expiry.
+        query_rules(strict=False),
     )
     return Holdings(
-        replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials, views
+        replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials, rules.users
     )
 
 
@@ -76,7 +78,7 @@ class Holdings:
     Args:
         state: A snapshot with the objects and default privileges of all user schemas.
         serials: The OIDs of the sequences that column defaults use, by table OID.
-        views: The OIDs of the views that refer to each relation, by its OID.
+        views: The OIDs of the views that use each relation, by its OID.
     """
 
     def __init__(

@@ -12,6 +12,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from .rules import Rules
+
 #: Objects in pg_catalog that expose the contents of any table.
 DATA_READERS = ("lo_import", "pg_read_binary_file", "pg_read_file", "pg_statistic", "pg_statistic_ext_data")
 
@@ -35,15 +37,6 @@ class Cascade(NamedTuple):
     event: str
     referencing: int
     action: str
-
-
-class RuleUse(NamedTuple):
-    """A relation that a rule mentions. The query of a view or materialized view is its rule for SELECT."""
-
-    relation: int
-    event: str
-    used: int
-    security_invoker: bool
 
 
 class RelationDependency(NamedTuple):
@@ -74,7 +67,8 @@ class ObjectLinks:
         event_triggers: The functions of enabled event triggers.
         cascades: Foreign keys with a referential action that writes.
         inheritance: Pairs of a parent table and a partition or child table.
-        rules: The relations that views and rules mention.
+        rules: The relations that views and rules use.
+        mentions: Pairs of a materialized view and a relation that it mentions, if only as a constant.
         dependencies: The functions and types on which relations depend.
         system_grants: Privileges in pg_catalog that bypass table privileges.
         secured: Tables with row security, and whether it is forced.
@@ -86,7 +80,8 @@ class ObjectLinks:
     event_triggers: frozenset[int] = frozenset()
     cascades: tuple[Cascade, ...] = ()
     inheritance: tuple[tuple[int, int], ...] = ()
-    rules: tuple[RuleUse, ...] = ()
+    rules: Rules = field(default_factory=Rules)
+    mentions: tuple[tuple[int, int], ...] = ()
     dependencies: tuple[RelationDependency, ...] = ()
     system_grants: tuple[SystemGrant, ...] = ()
     secured: Mapping[int, bool] = field(default_factory=dict)

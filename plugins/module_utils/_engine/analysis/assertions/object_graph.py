@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Container, Iterable, Iterator, Sequence
 from enum import Enum, auto
+from itertools import product
 from typing import NamedTuple
 
 from ...access.effective import EffectiveAccess
@@ -22,7 +23,7 @@ from ...common.patterns import is_pattern, matches_any
 from ...common.privileges import ASSERTED_PRIVILEGES, ROW_WRITES, is_system_schema
 from ...model.inheritance import TableName
 from ...model.not_read import require
-from ...model.object_links import ObjectLinks, RuleUse
+from ...model.object_links import ObjectLinks
 from ...model.policy import ObjectSelector
 from .selection import covers, covers_kind
 
@@ -219,9 +220,7 @@ class ObjectGraph:
         return self.relations
 
     def _add_links(self, links: ObjectLinks) -> None:
-        for rule in links.rules:
-            if rule.relation in self.relations:
-                self._add_rule(rule)
+        self._add_rules(links)
         for foreign_key in links.cascades:
             effect = Operation(foreign_key.referencing, foreign_key.action)
             cause = Operation(foreign_key.referenced, foreign_key.event)
@@ -239,26 +238,33 @@ class ObjectGraph:
         for action in ("INSERT", "DELETE"):
             self._add_link(Operation(child, action), Operation(parent, "UPDATE"), _Check.NONE, "the parent of")
 
-    def _add_rule(self, rule: RuleUse) -> None:
-        cause = Operation(rule.relation, rule.event)
-        if rule.event != "SELECT":
-            # pg_depend does not record what the rule does with the relation.
-            for action in ("SELECT", *ROW_WRITES):
-                self._add_link(Operation(rule.used, action), cause, _Check.OWNER, "which has a rule that uses")
-        elif self.relations[rule.relation].key.kind == "materialized_view":
-            self._add_link(Operation(rule.used, "SELECT"), cause, _Check.STORED, "a materialized view of")
-        else:
-            self._add_view(rule)
+    def _add_rules(self, links: ObjectLinks) -> None:
+        """Link each view or rule to the relations that it uses, for every action that it could take on them."""
+        rules = links.rules
+        sources = {(view, source) for view, its_sources in rules.sources.items() for source in its_sources}
+        for view, source in sorted(sources.union(links.mentions)):
+            if view in rules.materialized:
+                effect, cause = Operation(source, "SELECT"), Operation(view, "SELECT")
+                self._add_link(effect, cause, _Check.STORED, "a materialized view of")
+            else:
+                self._add_view(view, source, _Check.INVOKER if view in rules.invokers else _Check.OWNER)
+        # A rule also gets the rows of its own relation, as OLD and NEW.
+        uses = {
+            (rule.relation, rule.command, used) for rule in rules.rules for used in (rule.use.relation, rule.relation)
+        }
+        for (relation, command, used), action in product(sorted(uses), ("SELECT", *ROW_WRITES)):
+            self._add_link(
+                Operation(used, action), Operation(relation, command), _Check.OWNER, "which has a rule that uses"
+            )
 
-    def _add_view(self, rule: RuleUse) -> None:
-        check = _Check.INVOKER if rule.security_invoker else _Check.OWNER
-        updatable = self._updatable.get(rule.relation)
+    def _add_view(self, view: int, source: int, check: _Check) -> None:
+        updatable = self._updatable.get(view)
         actions = ["SELECT"]
         for action, bit in UPDATABLE_BITS.items():
             if updatable is None or updatable & bit:
                 actions.append(action)
         for action in actions:
-            self._add_link(Operation(rule.used, action), Operation(rule.relation, action), check, "a view of")
+            self._add_link(Operation(source, action), Operation(view, action), check, "a view of")
 
     def _add_link(self, effect: Operation, cause: Operation, check: _Check, relationship: str) -> None:
         if effect.relation in self.relations and cause.relation in self.relations:

@@ -714,6 +714,17 @@ refusals:
       without access: {}
 
 attention:
+  role with some columns gains the whole table:
+    action: opened
+    sql: ALTER TABLE s.t ADD secret text; GRANT USAGE ON SCHEMA s TO team; GRANT SELECT (a) ON s.t TO team; GRANT team TO ann
+    says: secret
+    names: [ann, team]
+    routes:
+      own grant: {manifest: {grants: [{role: team, privileges: SELECT, object: *t}]}}
+      parent group: {sql: GRANT readers TO parent, manifest: {memberships: [{role: parent, members: [{name: team}]}]}}
+    near_misses:
+      another privilege: {manifest: {grants: [{role: team, privileges: INSERT, object: *t}]}}
+      another role: {manifest: {grants: [{role: bob, privileges: SELECT, object: *t}]}}
   login of a privileged role gets a managed password:
     action: privileged
     sql: GRANT parent TO team; GRANT team TO ann

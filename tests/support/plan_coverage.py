@@ -140,7 +140,7 @@ def _list_transferred(item: Mapping[str, Any]) -> Iterator[Atom]:
 
 
 def _list_reported(item: Mapping[str, Any]) -> Iterator[Atom]:
-    if item["action"] in ("guard", "failure", "leftover", "record", "privileged", "unlisted"):
+    if item["action"] in ("guard", "failure", "leftover", "record", "privileged", "opened", "unlisted"):
         return
     if not item["privileges"] or item["type"] is None:
         yield from (Atom("ALTER", role) for role in item["roles"])

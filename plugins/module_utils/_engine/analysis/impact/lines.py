@@ -37,6 +37,8 @@ class Action(str, Enum):
     RECORD = "record"
     #: Another line's change opens a way to act as a privileged role.
     PRIVILEGED = "privileged"
+    #: Another line's gain opens a hidden column, a closed table, or the rest of a table.
+    OPENED = "opened"
     #: Another line's loss is in a schema or a group that only ``complete`` makes managed.
     UNLISTED = "unlisted"
     LEFTOVER = "leftover"

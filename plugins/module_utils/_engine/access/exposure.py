@@ -129,7 +129,7 @@ class Exposures:
     def find_users(self, exposure: Exposure, holder: int, accepted: RoleSet = 0) -> RoleSet:
         """Return the restricted roles that get around a restriction with one holder's privilege, even after SET ROLE.
 
-        A group counts only if it has no login yet, or one that gains something by it.
+        A group counts unless all its logins are exempt. Their consent is no excuse, as the next member would lack it.
 
         Args:
             exposure: The way around the restriction.
@@ -138,7 +138,8 @@ class Exposures:
         """
         roles, restriction = self._roles, exposure.restriction
         relation = self.relations[exposure.relation]
-        free = restriction.exempt | roles.reach(IMMEDIATE, relation.group.owner | accepted)
+        exempt = restriction.exempt | roles.reach(IMMEDIATE, relation.group.owner)
+        free = exempt | roles.reach(IMMEDIATE, accepted)
         acting = roles.find_reaching(IMMEDIATE, roles.collect([holder])) & self._find_schema_users(relation) & ~free
         users = roles.find_acting(acting) & exposure.roles & ~free & ~roles.unreported
         if restriction.limit is Limit.NAMESAKE:
@@ -148,11 +149,11 @@ class Exposures:
             users &= roles.reach(IMMEDIATE, own)
         if users & PUBLIC_BIT:
             return users
-        free |= restriction.roles & ~exposure.roles
+        exempt |= restriction.roles & ~exposure.roles
         others = roles.logins & ~roles.collect(self._grants.state.running_as)
         for group in split_roles(users & ~roles.logins):
             logins = roles.find_members(group) & others
-            if logins and not logins & ~free:
+            if logins and not logins & ~exempt:
                 users &= ~group
         return users
 

@@ -18,9 +18,7 @@ from ..access.view_access import accepts_command
 from ..catalog.code_use import query_updatable
 from ..catalog.row_sources import query_column_use
 from ..common.driver import Connection
-from ..common.names import can_be_named
 from ..db.queries import read
-from ..model.inheritance import Parent
 from ..model.objects import ObjectGroup
 from ..model.row_sources import RowSources, follow
 from ..model.snapshot import Snapshot
@@ -80,45 +78,18 @@ def _search_group(
 
 
 class AcceptedBypasses:
-    """Chooses the entries that get ``allow_bypass``.
+    """Chooses the entries that get ``allow_bypass``, which name only the relations that are bypasses today."""
 
-    That is the entry for a parent if all of its descendants are bypasses, because it then covers the next partition
-    too. Otherwise, it is the entry for each relation.
-
-    Args:
-        state: The snapshot.
-        bypasses: The ways around restrictions.
-        exported: The names of the schemas whose privileges the manifest declares.
-    """
-
-    def __init__(self, state: Snapshot, bypasses: Bypasses, exported: Collection[str]) -> None:
+    def __init__(self, state: Snapshot, bypasses: Bypasses) -> None:
         self._bypasses = bypasses.relations
-        self._links = links = bypasses.links
-        self._accepted: dict[Held, set[int]] = {}
+        self._parents = {held: follow(oids, bypasses.links.parents) for held, oids in self._bypasses.items()}
         #: The schemas in which a pattern would grant a privilege on the next partition without consent.
-        self._unsettled: set[tuple[str, Held]] = set()
-        if not self._bypasses:
-            return
-        self._by_default = {
-            Held(entry.grantee, entry.privilege)
-            for row in state.default_acls
-            if row.kind == "table"
-            for entry in row.acl.entries
+        self._unsettled = {
+            (family.schema, held)
+            for held, oids in self._parents.items()
+            for family in state.inheritance.families
+            if family.parent.oid in oids
         }
-        schemas: dict[Parent, set[str]] = defaultdict(set)
-        for family in state.inheritance.families:
-            schemas[family.parent].add(family.schema)
-        descendants = {parent: follow(links.children.get(parent.oid, ()), links.children) for parent in schemas}
-        holders = _index_holders(state, {parent.oid for parent in schemas if _can_have_entry(parent, exported)})
-
-        for held, oids in self._bypasses.items():
-            parents = [parent for parent in schemas if not oids.isdisjoint(descendants[parent])]
-            whole = [each for each in parents if each.oid in holders[held] and self._has_all(held, descendants[each])]
-            covered = set().union(*(descendants[parent] for parent in whole))
-            self._accepted[held] = {*oids, *(parent.oid for parent in whole)} - covered
-            for parent in parents:
-                if parent not in whole and parent.oid not in covered:
-                    self._unsettled.update((schema, held) for schema in schemas[parent])
 
     def __bool__(self) -> bool:
         return bool(self._bypasses)
@@ -127,30 +98,10 @@ class AcceptedBypasses:
         """Return whether a privilege on a relation gets around a restriction."""
         return relation in self._bypasses.get(held, ())
 
-    def needs_key(self, held: Held, relation: int) -> bool:
-        """Return whether the entry for a privilege on a relation has ``allow_bypass``."""
-        return relation in self._accepted.get(held, ())
+    def leads_to_bypass(self, held: Held, relation: int) -> bool:
+        """Return whether a privilege on a relation, or on one of its descendants, gets around a restriction."""
+        return relation in self._parents.get(held, ())
 
     def allows_pattern(self, held: Held, schema: str) -> bool:
         """Return whether a pattern can grant a privilege on the next partition in a schema, without a guard."""
         return (schema, held) not in self._unsettled
-
-    def _has_all(self, held: Held, tables: Set[int]) -> bool:
-        """Return whether all tables are bypasses, or only predate the default privilege that makes new ones so."""
-        others = tables - self._bypasses[held]
-        return not others or (held in self._by_default and others.isdisjoint(self._links.row_security))
-
-
-def _can_have_entry(parent: Parent, exported: Collection[str]) -> bool:
-    return parent.table.schema in exported and not parent.extension and can_be_named(parent.table.name)
-
-
-def _index_holders(state: Snapshot, tables: Set[int]) -> Mapping[Held, set[int]]:
-    """Return those of the tables on which each privilege is granted to a role other than their owner."""
-    holders: dict[Held, set[int]] = defaultdict(set)
-    for group in state.groups:
-        oids = tables & {item.oid for item in group.members.objects()} if group.kind == "table" else ()
-        for grantee, privilege, _grantor in group.acl.entries if oids else ():
-            if grantee != group.owner:
-                holders[Held(grantee, privilege, group.column)].update(oids)
-    return holders

@@ -50,7 +50,7 @@ def list_warnings(exported: ExportedManifest) -> list[Finding]:
     if exported.bypasses:
         names = join_names(exported.bypasses)
         message = f"the export accepts that roles can bypass row security or a closed system catalog through {names}"
-        hint = "To close one, delete allow_bypass from its entry or its parent's, and follow the next plan's hint."
+        hint = "To close one, delete allow_bypass from its entry, and follow the next plan's hint."
         warnings.append(Finding.warning("restriction_bypassed", message, objects=exported.bypasses, hint=hint))
     for omission in exported.omissions:
         if omission.kind == "schema" and omission.object is not None:

@@ -40,6 +40,7 @@ class Exposure(NamedTuple):
         restriction: The restriction.
         roles: The roles, whether or not they have the privilege.
         columns: The columns on which they would need it. If it is empty, any column will do.
+        by_rule: Whether a rule other than the query of a view leads there.
     """
 
     relation: int
@@ -47,6 +48,7 @@ class Exposure(NamedTuple):
     restriction: Restriction
     roles: RoleSet
     columns: frozenset[str]
+    by_rule: bool = False
 
     def applies_to(self, column: str | None) -> bool:
         """Return whether it is enough to have the privilege on a column or, for None, on the whole relation."""
@@ -102,6 +104,7 @@ class Exposures:
         through_links: dict[_Command, RoleSet] = defaultdict(int)
         pending = deque(tables)
         reached: dict[_Command, None] = {}
+        by_rule: set[_Command] = set()
         while pending:
             used = pending.popleft()
             reached[used] = None
@@ -113,6 +116,8 @@ class Exposures:
                     continue
                 command = (link.relation, link.privilege)
                 roles = self._pass_on(restriction, link, used, through_links[used], used in tables, working)
+                if roles and (link.rule is not None or used in by_rule):
+                    by_rule.add(command)
                 if roles & ~through_links[command] or not columns <= shown[command]:
                     through_links[command] |= roles
                     shown[command] |= columns
@@ -124,7 +129,7 @@ class Exposures:
             if roles:
                 numbers = () if WHOLE_ROW in shown[command] else shown[command]
                 names = frozenset(self._columns.names[oid][number] for number in numbers)
-                yield Exposure(oid, privilege, restriction, roles, names)
+                yield Exposure(oid, privilege, restriction, roles, names, command in by_rule)
 
     def find_users(self, exposure: Exposure, holder: int, accepted: RoleSet = 0) -> RoleSet:
         """Return the restricted roles that get around a restriction with one holder's privilege, even after SET ROLE.

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import replace
 from datetime import datetime
 from typing import NamedTuple
 
@@ -27,7 +28,14 @@ _PRIVILEGES = (*ROW_PRIVILEGES, "TRUNCATE")
 _ABSENT_ADVICE = "To close them, add an entry with state: absent and if_exists: true"
 _EXCEPT_ADVICE = "To close them, list them under except in the entry with the pattern, and set future: false there"
 _VIEW_ADVICE = "Alternatively, set security_invoker on each view that should apply its reader's policies"
-_COLUMN_ADVICE = "Alternatively, hide only the revealing columns of each view, with columns and state: absent"
+_COLUMN_ADVICE = (
+    "Alternatively, hide only the revealing columns of each view, with columns and state: absent. SELECT * anywhere in"
+    " a view counts as using the column, so list the columns there if it does not need this one"
+)
+_RULE_ADVICE = (
+    "A rule runs with the privileges of the owner of its table or view. To apply the restriction, replace it with a"
+    " trigger whose function is not SECURITY DEFINER"
+)
 _PARTITION_ADVICE = "Alternatively, enable row security on each partition or child, with its parent's policies"
 _PATTERN_ADVICE = "To accept a whole pattern for good, set allow_bypass: true on the entry with the pattern"
 
@@ -40,6 +48,7 @@ class _Subject(NamedTuple):
     hidden: str
     is_truncate: bool
     is_child: bool
+    by_rule: bool
     schema: str
     ends: datetime
 
@@ -54,6 +63,7 @@ class _Target:
         self.tables: set[TableName] = set()
         self.is_from_pattern = True
         self.is_view = False
+        self.has_query = False
 
     def add(self, bypass: Bypass, way: Way, column: str | None) -> None:
         """Add one of a bypass's relations, for which the entry needs a column or, with None, the whole relation."""
@@ -62,6 +72,7 @@ class _Target:
         self.objects.add(way.relation.label)
         self.tables.add(get_table_name(way.table))
         self.is_from_pattern &= bypass.is_from_pattern
+        self.has_query |= way.relation.key.kind != "table" and not bypass.by_rule
         self.is_view |= way.relation.key.kind == "view" and bypass.privilege == "SELECT"
 
     def list_coverages(self, subject: _Subject) -> Iterator[Coverage]:
@@ -81,7 +92,14 @@ def report_bypasses(bypasses: Iterable[Bypass], inheritance: Inheritance) -> Ite
             named, column = _choose_target(bypass, relation, table if is_child else None, inheritance)
             is_truncate = bypass.privilege == "TRUNCATE"
             subject = _Subject(
-                bypass.status, bypass.limit, bypass.hidden, is_truncate, is_child, named.schema, bypass.ends
+                bypass.status,
+                bypass.limit,
+                bypass.hidden,
+                is_truncate,
+                is_child,
+                bypass.by_rule,
+                named.schema,
+                bypass.ends,
             )
             for grantee in bypass.grantees:
                 targets[subject, grantee, named.name].add(bypass, way, column)
@@ -150,7 +168,8 @@ def _name_restriction(limit: Limit, hidden: str, tables: Iterable[str]) -> str:
 def _name_access(limit: Limit, hidden: str, tables: Set[str], objects: Sequence[str]) -> str:
     """Return what a role can do with some objects, which lead to the restricted ``tables``."""
     if limit is not Limit.NAMESAKE:
-        return f"bypass {_name_restriction(limit, hidden, tables)} through {join_names(objects)}"
+        through = "" if tables == set(objects) else f" through {join_names(objects)}"
+        return f"bypass {_name_restriction(limit, hidden, tables)}{through}"
     others = [label for label in objects if label not in tables]
     through = f" through {join_names(others)}" if others else ""
     return (
@@ -175,7 +194,8 @@ def _describe(subject: _Subject, targets: Sequence[_Target], hint: str) -> Findi
     objects = sorted({label for each in targets for label in each.objects})
     if not subject.is_truncate:
         tables = {str(name) for each in targets for name in each.tables}
-        return describe_bypass(subject.status, subject.limit, subject.hidden, roles, tables, objects, hint)
+        finding = describe_bypass(subject.status, subject.limit, subject.hidden, roles, tables, objects, hint)
+        return replace(finding, message=f"{finding.message}, because of a rule") if subject.by_rule else finding
     access = f"TRUNCATE {join_names(objects)}, which ignores row security"
     if subject.status is Status.NEW:
         message = f"{name_roles(roles)} would be able to {access}"
@@ -188,10 +208,10 @@ def _advise(
 ) -> str:
     """Return a hint. It ends with the entry, so that this can be copied without any punctuation."""
     can_except = all(each.is_from_pattern for each in targets) and not subject.is_truncate
-    sentences = [_EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
+    sentences = [_RULE_ADVICE if subject.by_rule else _EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
     if subject.limit is Limit.ROW_SECURITY and any(each.is_view for each in targets):
         sentences.append(_VIEW_ADVICE)
-    if subject.limit.hides_column and any(each.is_view for each in targets):
+    if subject.hidden and any(each.has_query for each in targets):
         sentences.append(_COLUMN_ADVICE)
     if subject.is_child and subject.limit is Limit.ROW_SECURITY and not subject.is_truncate:
         sentences.append(_PARTITION_ADVICE)

@@ -57,6 +57,7 @@ class Bypass(NamedTuple):
         is_narrowed: Whether it holds that column in place of the whole relations, because another one is hidden.
         ends: When the manifest lets the privilege expire.
         sources: The source locations of the entries that grant the holder the privilege.
+        by_rule: Whether a rule is the cause.
         parents: The restricted tables whose descendants these are, and that the holder has for at least as long.
     """
 
@@ -73,6 +74,7 @@ class Bypass(NamedTuple):
     is_narrowed: bool = False
     ends: datetime = NEVER
     sources: tuple[str, ...] = ()
+    by_rule: bool = False
     parents: frozenset[TableName] = frozenset()
 
     @property
@@ -194,7 +196,9 @@ class BypassFinder:
             own = case.on_columns[0].grantees.get(holder, NO_PRIVILEGES) if column else wanted
             ends = own.ends.get(privilege, NEVER)
             name = self._sides.after.state.ref(holder).name
-            bypass = Bypass(Status.ACCEPTED, restriction.limit, hidden, privilege, name, ways, ends=ends)
+            bypass = Bypass(
+                Status.ACCEPTED, restriction.limit, hidden, privilege, name, ways, ends=ends, by_rule=exposure.by_rule
+            )
 
             others = self._exposures.find_users(exposure, holder, self._find_consenting(case, declared, ends))
             if accepted := users & ~others:

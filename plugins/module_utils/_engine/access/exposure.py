@@ -183,7 +183,7 @@ class Exposures:
 
     def _find_direct(self, restriction: Restriction, table: int) -> RoleSet:
         """Return the roles that get around a restriction by naming a table that shares its rows."""
-        if restriction.limit is Limit.ROW_SECURITY:
+        if restriction.limit.limits_rows:
             return restriction.roles & self._server.find_unrestricted(self.relations[table], restriction.privilege)
         return restriction.roles if restriction.limit.hides_column else 0
 
@@ -228,7 +228,7 @@ class Exposures:
 
     def _find_exceeded(self, restriction: Restriction, table: LocatedObject, owner: RoleSet) -> RoleSet:
         """Return the roles that may get less from a table than an owner that has the privilege on it."""
-        if restriction.limit is Limit.ROW_SECURITY:
+        if restriction.limit.limits_rows:
             return self._server.find_exceeded(table, owner, restriction.privilege)
         if restriction.limit is Limit.CLOSED_TABLE:
             return ~self._lookup.find_permitted(IMMEDIATE, table, restriction.privilege)

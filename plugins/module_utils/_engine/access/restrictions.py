@@ -23,6 +23,7 @@ class Limit(Enum):
     """A kind of restriction, with the words that precede its table in a message."""
 
     ROW_SECURITY = "row security on"
+    DISABLED_POLICIES = "the disabled policies of"
     HIDDEN_COLUMN = 'hidden column "{column}" of'
     NAMESAKE = 'the namesake of hidden column "{column}" in'
     CLOSED_TABLE = "state: absent on"
@@ -32,6 +33,11 @@ class Limit(Enum):
     def is_declared(self) -> bool:
         """Whether a manifest's own entry imposes it."""
         return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE, Limit.CLOSED_TABLE)
+
+    @property
+    def limits_rows(self) -> bool:
+        """Whether policies define it."""
+        return self in (Limit.ROW_SECURITY, Limit.DISABLED_POLICIES)
 
     @property
     def hides_column(self) -> bool:
@@ -86,10 +92,15 @@ class ServerRestrictions:
         """Yield the restrictions on some relations that the ``granted`` privileges could get around."""
         used = {*granted, *(rule.use.privilege for rule in self._links.rules)}
         privileges = [privilege for privilege in ROW_PRIVILEGES if privilege in used]
+        if_enabled = ServerRestrictions(self._grants, self._lookup, RowSources(row_security=self._links.disabled))
         for table in relations:
             oid = table.item.oid
             if oid in self._links.catalogs:
                 yield from (self._describe_catalog(table, privilege) for privilege in privileges)
+            elif oid in self._links.disabled:
+                for privilege in privileges:
+                    intended = if_enabled._describe_row_security(table, privilege, privilege)
+                    yield intended._replace(limit=Limit.DISABLED_POLICIES)
             elif oid in self._links.row_security:
                 for privilege in privileges if self._links.is_linked(oid) else ():
                     yield self._describe_row_security(table, privilege, privilege)

@@ -23,7 +23,11 @@ _PARENTS = """
 SELECT json_agg(json_build_array(inhrelid::int8, inhparent::int8))::text
 FROM pg_inherits JOIN pg_class AS c ON c.oid = inhrelid
 WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
-  AND (%s OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))
+  AND (%s OR EXISTS (SELECT FROM pg_policy) OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))
+"""
+
+_DISABLED = """
+SELECT oid::int8, relforcerowsecurity FROM pg_class WHERE NOT relrowsecurity AND oid IN (SELECT polrelid FROM pg_policy)
 """
 
 # A system view without sources only calls a function, on which PostgreSQL checks the current user's privilege.
@@ -58,15 +62,16 @@ WHERE r.ev_class = ANY(%s::oid[]) AND r.ev_type = '1'
 def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader[RowSources]:
     """Return the links between relations if they are ``needed``.
 
-    Parents and children are read only if a table has row security, or if the manifest ``restricts`` one.
+    Parents and children are read only if a table has row security or policies, or if the manifest ``restricts`` one.
 
     Raises:
         Failure: The server stores its queries in an unknown format.
     """
     if not needed:
         return RowSources()
-    queries = [(ROW_SECURITY, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
-    rules, (secured, policies, catalogs, ((inheritance,),)) = yield from combine(query_rules(), query_rows(queries))
+    queries = [(ROW_SECURITY, ()), (_DISABLED, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
+    rules, results = yield from combine(query_rules(), query_rows(queries))
+    secured, disabled, policies, catalogs, ((inheritance,),) = results
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
@@ -75,6 +80,7 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
     return RowSources(
         **rules.get_fields(),
         row_security=decode_row_security(secured, policies, ()),
+        disabled=decode_row_security(disabled, policies, ()),
         parents=dict(parents),
         catalogs={oid: catalog for oid, catalog in closed.items() if oid in rules.users},
     )

@@ -41,7 +41,7 @@ class Bypasses(NamedTuple):
 
 def read_bypasses(connection: Connection, state: Snapshot, links: RowSources) -> Bypasses:
     """Return the bypasses that a run would report unless an entry accepts them. ``state`` has all objects."""
-    tables = {*links.row_security, *links.catalogs}
+    tables = links.restricted
     groups = [group for group in state.groups if group.kind in TABLE_KINDS and not group.extension and tables]
     known = {item.oid for group in groups for item in group.members.objects()}
     relations = links.find_between(tables, known)

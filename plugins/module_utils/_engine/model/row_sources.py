@@ -63,11 +63,13 @@ class RowSources(Rules):
 
     Attributes:
         row_security: The policies of each table with row security, without the objects that they use.
+        disabled: The same for each table that has policies while its row security is disabled.
         parents: The direct parents of each partition or inheritance child, unless no table is restricted.
         catalogs: The closed system catalogs that a view or a rule uses.
     """
 
     row_security: Mapping[int, RowSecurity] = field(default_factory=dict)
+    disabled: Mapping[int, RowSecurity] = field(default_factory=dict)
     parents: Mapping[int, Sequence[int]] = field(default_factory=dict)
     catalogs: Mapping[int, Catalog] = field(default_factory=dict)
 
@@ -75,6 +77,11 @@ class RowSources(Rules):
     def children(self) -> Mapping[int, Sequence[int]]:
         """The inverse of ``parents``."""
         return invert(self.parents)
+
+    @property
+    def restricted(self) -> set[int]:
+        """The tables that have restrictions regardless of a manifest."""
+        return {*self.row_security, *self.disabled, *self.catalogs}
 
     @property
     def partly_closed_catalogs(self) -> set[int]:

@@ -32,6 +32,7 @@ _COLUMN_ADVICE = (
     "Alternatively, hide only the revealing columns of each view, with columns and state: absent. SELECT * anywhere in"
     " a view counts as using the column, so list the columns there if it does not need this one"
 )
+_DISABLED_ADVICE = "To apply the policies, enable row security on their table. If they are obsolete, drop them"
 _RULE_ADVICE = (
     "A rule runs with the privileges of the owner of its table or view. To apply the restriction, replace it with a"
     " trigger whose function is not SECURITY DEFINER"
@@ -209,6 +210,8 @@ def _advise(
     """Return a hint. It ends with the entry, so that this can be copied without any punctuation."""
     can_except = all(each.is_from_pattern for each in targets) and not subject.is_truncate
     sentences = [_RULE_ADVICE if subject.by_rule else _EXCEPT_ADVICE if can_except else _ABSENT_ADVICE]
+    if subject.limit is Limit.DISABLED_POLICIES:
+        sentences = [_DISABLED_ADVICE]
     if subject.limit is Limit.ROW_SECURITY and any(each.is_view for each in targets):
         sentences.append(_VIEW_ADVICE)
     if subject.hidden and any(each.has_query for each in targets):

@@ -90,14 +90,14 @@ class _Case(NamedTuple):
         exposure: The way around a restriction, from ``Exposure.generalize``.
         had_relation: The roles that could use the privilege on the relation before the plan.
         on_columns: The declarations on the columns for which consent is enough.
-        on_namesake: For a namesake, the declarations on its table and its column. Consent there covers its views.
+        on_source: For a namesake or disabled policies, the declarations on that table. Consent there covers its views.
         name_consents: For a namesake, the roles of each pattern that accepts it, and when that ends.
     """
 
     exposure: Exposure
     had_relation: RoleSet
     on_columns: tuple[Declaration, ...]
-    on_namesake: tuple[Declaration, ...] = ()
+    on_source: tuple[Declaration, ...] = ()
     name_consents: frozenset[tuple[RoleSet, datetime]] = frozenset()
 
 
@@ -165,13 +165,13 @@ class BypassFinder:
             single = replace(group, column=column, members=ObjectList.of([item]))
             on_columns += [subset.declared for subset in self._comparison.declarations.split(single, schema)]
         case = _Case(exposure.generalize(), before.find_users(exposure.privilege), tuple(on_columns))
-        if exposure.restriction.limit is not Limit.NAMESAKE:
+        if exposure.restriction.limit not in (Limit.NAMESAKE, Limit.DISABLED_POLICIES):
             return case
-        (name,), (way,) = exposure.restriction.columns, self._list_ways([exposure])
+        names, (way,) = exposure.restriction.columns, self._list_ways([exposure])
         table = get_table_name(way.table)
-        consents = self._name_consents.find(name, way.relation, way.table)
+        consents = [each for name in names for each in self._name_consents.find(name, way.relation, way.table)]
         return case._replace(
-            on_namesake=tuple(self._comparison.declarations.find_on_table(table, each) for each in (None, name)),
+            on_source=tuple(self._comparison.declarations.find_on_table(table, each) for each in (None, *names)),
             name_consents=frozenset((roles, entry.until or NEVER) for entry, roles in consents),
         )
 
@@ -260,7 +260,7 @@ class BypassFinder:
     def _find_consenting(self, case: _Case, declared: Declaration, ends: datetime) -> RoleSet:
         """Return the roles whose entries accept the relations, or all columns in question, at least until ``ends``."""
         privilege = case.exposure.privilege
-        for each in (declared, *case.on_columns, *case.on_namesake):
+        for each in (declared, *case.on_columns, *case.on_source):
             if (each, privilege, ends) not in self._consenting:
                 times = {oid: wanted.accepted.get(privilege) for oid, wanted in each.grantees.items()}
                 lasting = (oid for oid, time in times.items() if time is not None and time >= ends)
@@ -269,7 +269,7 @@ class BypassFinder:
         for each in case.on_columns:
             on_columns &= self._consenting[each, privilege, ends]
         consenting = on_columns
-        for each in (declared, *case.on_namesake):
+        for each in (declared, *case.on_source):
             consenting |= self._consenting[each, privilege, ends]
         for roles, time in case.name_consents:
             consenting |= roles if time >= ends else 0

@@ -23,6 +23,7 @@ from ...analysis.closing.ineffective import warn_about_excepted_owners, warn_abo
 from ...analysis.closing.namesake_findings import report_namesakes, separate_namesakes
 from ...analysis.closing.namesakes import find_namesakes, list_namesake_restrictions
 from ...analysis.closing.openings import Sides, Status
+from ...analysis.closing.rebuilt_tables import find_unsecured_copies, list_exchanges
 from ...analysis.closing.reopenings import report_reopenings
 from ...analysis.closing.standing import list_standings
 from ...analysis.closing.usage import report_unusable_privileges
@@ -84,9 +85,12 @@ def _assess_restrictions(
     assessment.warnings += sort_findings(ineffective)
 
     standings = list_standings(decision, sides)
-    histories = read(connection, query_histories(list_needed_histories(standings)))
+    exchanges = list_exchanges(decision, sides, inspection.row_sources)
+    exchanged = {table.item.oid for each in exchanges for table in (*each.lost, *each.gained)}
+    histories = read(connection, query_histories(list_needed_histories(standings) | exchanged))
     reopenings = [each for standing in standings for each in Signs(standing, histories).search()]
-    assessment.guards += sort_findings(report_reopenings(reopenings))
+    copies = find_unsecured_copies(exchanges, histories, decision)
+    assessment.guards += sort_findings((*report_reopenings(reopenings), *copies))
 
     bypasses = _omit_impossible_writes(connection, find_bypasses(connection, proposal, sides), options)
     namesakes, other_bypasses = separate_namesakes(bypasses)
@@ -111,7 +115,7 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     closed = find_closed_data(decision)
     namesakes = find_namesakes(decision.desired, inspection.lookups)
     with_hidden_names = set().union(*namesakes.values())
-    tables = {*links.row_security, *links.catalogs, *(each.oid for each in closed), *with_hidden_names}
+    tables = {*links.restricted, *(each.oid for each in closed), *with_hidden_names}
     groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS] if tables else []
     known = {item.oid for group in groups for item in group.members.objects()}
     relations = links.find_between(tables, known)

@@ -26,13 +26,14 @@ class Limit(Enum):
     DISABLED_POLICIES = "the disabled policies of"
     HIDDEN_COLUMN = 'hidden column "{column}" of'
     NAMESAKE = 'the namesake of hidden column "{column}" in'
+    EXCLUSIVE_COLUMN = 'exclusive column "{column}" of'
     CLOSED_TABLE = "state: absent on"
     CATALOG = "the privileges on system catalog"
 
     @property
     def is_declared(self) -> bool:
         """Whether a manifest's own entry imposes it."""
-        return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE, Limit.CLOSED_TABLE)
+        return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE, Limit.EXCLUSIVE_COLUMN, Limit.CLOSED_TABLE)
 
     @property
     def limits_rows(self) -> bool:
@@ -41,7 +42,7 @@ class Limit(Enum):
 
     @property
     def hides_column(self) -> bool:
-        """Whether it closes one column, which is then the only one in ``Restriction.columns``."""
+        """Whether it closes a column in every table that shares its rows."""
         return self in (Limit.HIDDEN_COLUMN, Limit.NAMESAKE)
 
 

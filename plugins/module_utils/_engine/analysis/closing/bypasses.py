@@ -186,7 +186,7 @@ class BypassFinder:
         """Yield the bypasses of each holder through the relations of one case, given whether entries mention it."""
         exposure, restriction = exposures[0], exposures[0].restriction
         privilege = exposure.privilege
-        hidden = restriction.columns[0] if restriction.limit.hides_column else ""
+        hidden = restriction.columns[0] if restriction.limit.is_declared and restriction.columns else ""
         ways = self._list_ways(exposures)
         for holder, is_mentioned in holders.items():
             users = self._exposures.find_users(exposure, holder)

@@ -4,12 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the columns and tables that a manifest closes with ``state: absent``, as restrictions on its roles."""
+"""Find the columns and tables that a manifest closes or reserves, as restrictions on its roles."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ...access.grants import TABLE_KINDS, GroupKey
@@ -23,6 +23,7 @@ from ...planner.diff.privileges.bound_entries import DesiredPrivileges
 from ...planner.diff.privileges.declarations import ComparedSubset
 from .offered_entries import Coverage, format_entry
 from .openings import Acls, Sides, name_roles
+from .rules import ClosingRules
 
 
 class Closed(NamedTuple):
@@ -57,6 +58,31 @@ def list_declared_restrictions(closed: Mapping[Closed, set[int]], sides: Sides) 
         limit, columns = (Limit.HIDDEN_COLUMN, (key.column,)) if key.column else (Limit.CLOSED_TABLE, ())
         restricted = add_members(roles, subjects) & ~acls.find_users(privilege)
         yield Restriction(limit, oid, privilege, restricted, subjects, acls.select_users(exempt), columns)
+
+
+def find_exclusive_columns(decision: Decision) -> list[Closed]:
+    """Return the privileges on columns that an entry for these columns makes exclusive."""
+    sources = {entry.source for entry in decision.desired.grants if entry.exclusive and entry.columns}
+    return [
+        Closed(GroupKey(group.kind, schema, group.column), item.oid, privilege)
+        for group, schema, (objects, declared) in (decision.differences.comparison.compared if sources else ())
+        for privilege, source in declared.exclusive.items()
+        if group.column and source in sources and privilege in ROW_PRIVILEGES
+        if privilege in declared.named_exclusive or not group.extension
+        for item in objects or group.members.objects()
+    ]
+
+
+def list_exclusive_restrictions(exclusive: Sequence[Closed], decision: Decision, sides: Sides) -> Iterator[Restriction]:
+    """Yield a restriction for all roles that can neither use an exclusive column nor are exempt from its entry."""
+    if not exclusive:
+        return
+    rules = ClosingRules.classify(sides.after, decision.desired)
+    for key, oid, privilege in exclusive:
+        acls = Acls.look_up(sides.after, key, oid)
+        exempt = rules.find_permitted(rules.overridden | acls.owner) | acls.find_users(privilege)
+        restricted = sides.after.roles.all & ~exempt
+        yield Restriction(Limit.EXCLUSIVE_COLUMN, oid, privilege, restricted, PUBLIC_BIT, exempt, (str(key.column),))
 
 
 def add_members(roles: RoleGraph, subjects: RoleSet) -> RoleSet:

@@ -184,7 +184,7 @@ def _needs_row_sources(policy: Policy, options: Options) -> bool:
 
 
 def _restricts_tables(policy: Policy) -> bool:
-    return bool(policy.hiding_sources or policy.closing_sources)
+    return bool(policy.closing_sources or list_closed_columns(policy))
 
 
 def _await_first_migration(desired: DesiredState) -> DesiredState:

@@ -17,7 +17,13 @@ from ...access.view_access import accepts_command
 from ...analysis.closing.bypass_findings import index_accepted_bypasses, note_accepted_bypasses, report_bypasses
 from ...analysis.closing.bypasses import Bypass, BypassFinder
 from ...analysis.closing.closed_before import Signs, list_needed_histories
-from ...analysis.closing.closed_data import find_closed_data, list_declared_restrictions, warn_about_repeated_columns
+from ...analysis.closing.closed_data import (
+    find_closed_data,
+    find_exclusive_columns,
+    list_declared_restrictions,
+    list_exclusive_restrictions,
+    warn_about_repeated_columns,
+)
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.ineffective import warn_about_excepted_owners, warn_about_unreached_schemas
 from ...analysis.closing.namesake_findings import report_namesakes, separate_namesakes
@@ -113,9 +119,10 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     inspection, decision = proposal.inspection, proposal.decision
     links = inspection.row_sources
     closed = find_closed_data(decision)
+    exclusive = find_exclusive_columns(decision)
     namesakes = find_namesakes(decision.desired, inspection.lookups)
-    with_hidden_names = set().union(*namesakes.values())
-    tables = {*links.restricted, *(each.oid for each in closed), *with_hidden_names}
+    with_closed_names = {each.oid for each in exclusive}.union(*namesakes.values())
+    tables = {*links.restricted, *(each.oid for each in closed), *with_closed_names}
     groups = [group for group in decision.after.groups if group.kind in TABLE_KINDS] if tables else []
     known = {item.oid for group in groups for item in group.members.objects()}
     relations = links.find_between(tables, known)
@@ -125,7 +132,7 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     schemas = {links.catalogs[oid].schema for oid in (relations - known) & links.catalogs.keys()}
     if relations - known - links.catalogs.keys():
         schemas.update(list_uninspected_schemas(decision.after, inspection.scope))
-    with_columns = {each.oid for each in closed if each.key.column} | with_hidden_names | links.partly_closed_catalogs
+    with_columns = {each.oid for each in closed if each.key.column} | with_closed_names | links.partly_closed_catalogs
     others, columns = read_together(
         connection, query_objects(schemas), query_column_use(links.find_between(with_columns, known))
     )
@@ -134,7 +141,8 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     exposures = Exposures(sides.after, links, relations, replace(columns, generated=inspection.lookups.generated))
     declared = list(list_declared_restrictions(closed, sides))
     by_name = list_namesake_restrictions(namesakes, declared, decision.desired, sides.after, links)
-    restrictions = exposures.list_restrictions([*declared, *by_name])
+    reserved = list_exclusive_restrictions(exclusive, decision, sides)
+    restrictions = exposures.list_restrictions([*declared, *by_name, *reserved])
     return list(BypassFinder(decision, sides, exposures).find(restrictions))
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.closing import as_owner, can, is_green, list_guarded, list_offered, secure
+from tests.support.closing import add_entries, as_owner, can, find_guards, is_green, list_guarded, list_offered, secure
 from tests.support.harness import Database
 from tests.support.state_store import EXPIRED_ONLY, LATER, SOON, AdminLogin, create_shop, pass_expiries, select_entry
 
@@ -178,6 +178,25 @@ def test_hint_names_no_role_that_the_manifest_leaves_alone(db: Database, admin: 
     assert is_green(db, {"grants": manifest["grants"] + list_offered(warnings)}, admin)
 
 
+def test_consent_of_a_member_does_not_excuse_its_group(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, VIEW)
+    grants = [{**EVERYTHING, "role": "editors"}, {**HIDE, "role": "editors"}, accept("v")]
+    manifest = {"memberships": [{"role": "editors", "members": "ann"}], "grants": grants}
+    guards = find_guards(db, manifest, admin)
+    assert [guard["roles"] for guard in guards] == [["editors"]]
+    assert "SELECT * anywhere in a view counts" in guards[0]["hint"]
+    db.converge(add_entries(manifest, list_offered(guards)), **admin)
+
+
+@pytest.mark.usefixtures("shop")
+def test_export_accepts_the_partitions_that_expire_with_their_parent(db: Database) -> None:
+    as_owner(db, READINGS)
+    add_partitions(db, 31)
+    as_owner(db, "GRANT SELECT ON s.r_p2031 TO ann")
+    db.converge({"grants": [accept("r", until=SOON)]})
+    assert is_green(db, db.run_export(state_db=db.state.info.dbname)["manifest"], {})
+
+
 @pytest.mark.usefixtures("shop")
 def test_export_accepts_a_partition_that_outlasts_its_parent(db: Database) -> None:
     as_owner(db, READINGS)
@@ -280,7 +299,7 @@ def test_export_accepts_only_the_bypasses_that_exist(db: Database, wildcards: bo
         export = db.export(tmp_path, wildcards=wildcards, **({"schemas": schemas} if schemas else {}))
         assert is_green(db, export["manifest"], {})
         assert export.find_findings("restriction_bypassed")[0]["objects"] == ["p.t_2020", "p.t_2021", "s.v"]
-        assert list_accepted(export["manifest"]) == [(["SELECT", "INSERT"], "t"), ("SELECT", "v")]
+        assert list_accepted(export["manifest"]) == [(["SELECT", "INSERT"], ["t_2020", "t_2021"]), ("SELECT", "v")]
     as_owner(db, "CREATE OR REPLACE VIEW s.mine AS TABLE s.t")
     (warning,) = db.changes_nothing(export["manifest"]).find_findings("restriction_bypassed")
     assert warning["objects"] == ["s.mine"]
@@ -300,10 +319,14 @@ def test_export_survives_the_next_partition(db: Database, wildcards: bool, setup
     elif setup == "partly secured":
         as_owner(db, "ALTER TABLE s.r_p2031 ENABLE ROW LEVEL SECURITY")
     manifest = db.export(tmp_path, wildcards=wildcards)["manifest"]
-    assert list_accepted(manifest) == [("SELECT", "r_p2032" if setup == "partly secured" else "r")]
+    assert list_accepted(manifest) == [("SELECT", ["r_p2031", "r_p2032"] if setup == "granted" else "r_p2032")]
     add_partitions(db, 33)
-    assert list_guarded(db, manifest, {}) == []
-    assert can(db, "ann", "TABLE s.r_p2033") == (setup != "partly secured")
+    warnings = db.changes_nothing(manifest).find_findings("restriction_bypassed")
+    assert can(db, "ann", "TABLE s.r_p2033") == (setup == "by default") == (not is_green(db, manifest, {}))
+    offered = list_offered(warnings)
+    assert [entry["object"]["name"] for entry in offered] == ["r"] * (setup == "by default")
+    as_owner(db, "DROP TABLE s.r_p2032")
+    assert is_green(db, add_entries(manifest, offered), {})
 
 
 @pytest.mark.usefixtures("shop")

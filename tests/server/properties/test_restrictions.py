@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import product
 from random import Random
 from typing import Any
 
@@ -168,6 +169,10 @@ def test_verdict_agrees_with_the_markers(db: Database, admin_login: AdminLogin, 
             is_accepted = random.random() < 0.5
             world.add_entry(holder, relation, allow_bypass=is_accepted)
             world.accepted.update([relation] * is_accepted)
+    if any(entry.get("columns") for entry in world.grants):
+        # Every table has a column a. Accepting that name must accept no way to the hidden columns themselves.
+        for schema in ("s", "p"):
+            world.add_entry("ann", f"{schema}.*", columns="a", allow_bypass=True)
     manifest = {"grants": world.grants}
     print(manifest)
 
@@ -184,3 +189,45 @@ def test_verdict_agrees_with_the_markers(db: Database, admin_login: AdminLogin, 
     assert reported.isdisjoint(world.accepted)
     assert is_green(db, manifest, admin) == (not reported)
     assert is_green(db, {"grants": world.grants + list_offered(warnings)}, admin)
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("example", range(60 if LONG else 1))
+def test_no_routine_returns_closed_data_unreported(
+    db: Database, admin_login: AdminLogin, random: Random, example: int
+) -> None:
+    del example
+    db.sql(ROLES, f"ALTER ROLE ann {random.choice(['INHERIT', 'NOINHERIT'])}; GRANT readers TO ann")
+    admin = admin_login("ann", "readers")
+    db.sql("GRANT owner, viewer TO adm" if admin else "SELECT")
+    world = World(db, random)
+    for number in range(4):
+        world.add_family(number)
+    routines = [f"{random.choice(['s', 'marts', 'p'])}.f{number}()" for number in range(8)]
+    for routine in routines:
+        owner, table = random.choice(["owner", "viewer"]), random.choice(sorted(world.lineage))
+        if random.random() < 0.3:
+            world.run("owner", f"GRANT SELECT ON {table} TO viewer")
+        body = f"SELECT string_agg({random.choice('ab')}, chr(32)) FROM {table}"
+        world.run(owner, f"CREATE FUNCTION {routine} RETURNS text LANGUAGE sql SECURITY DEFINER AS '{body}'")
+        grantee = random.choice(["PUBLIC", "readers", "ann", owner])
+        world.run(owner, f"REVOKE ALL ON FUNCTION {routine} FROM PUBLIC; GRANT ALL ON FUNCTION {routine} TO {grantee}")
+    world.run(
+        "owner", f"GRANT USAGE ON SCHEMA {random.choice(['marts', 'p'])} TO {random.choice(['PUBLIC', 'readers'])}"
+    )
+    world.add_entry("ann", "s.*", future=False)
+    manifest = {"grants": world.grants}
+    assert not db.reconcile(manifest, approve=True, **admin).failed
+    warnings = db.changes_nothing(manifest, **admin).find_findings("restriction_bypassed")
+
+    world.secured.clear()  # Row security alone does not make a routine count.
+    leaks = set()
+    with db.connect("ann") as session:
+        for role, routine in product(("ann", "readers"), routines):
+            session.execute(f"SET ROLE {role}")
+            try:
+                text = str(session.execute(f"SELECT {routine}").fetchall())
+            except psycopg.errors.InsufficientPrivilege:
+                continue
+            leaks.update(routine for marker in MARKER.findall(text) if world.is_forbidden(role, *marker))
+    assert leaks <= {name for each in warnings for name in each["objects"]}

@@ -8,7 +8,7 @@
 
 A view uses its sources as its owner, unless it has ``security_invoker``, and any other rule always does. A materialized
 view shows all its readers the same rows. A query that names a partition or a parent applies only that table's policies
-and privileges. The bodies of functions are not analyzed.
+and privileges. For functions, see ``analysis/closing/definers.py``.
 """
 
 from __future__ import annotations
@@ -134,32 +134,23 @@ class Exposures:
     def find_users(self, exposure: Exposure, holder: int, accepted: RoleSet = 0) -> RoleSet:
         """Return the restricted roles that get around a restriction with one holder's privilege, even after SET ROLE.
 
-        A group counts unless all its logins are exempt. Their consent is no excuse, as the next member would lack it.
-
         Args:
             exposure: The way around the restriction.
             holder: The OID of the role that has the privilege, or PUBLIC.
             accepted: The roles that may use it, as may their members.
         """
-        roles, restriction = self._roles, exposure.restriction
         relation = self.relations[exposure.relation]
-        exempt = restriction.exempt | roles.reach(IMMEDIATE, relation.group.owner)
-        free = exempt | roles.reach(IMMEDIATE, accepted)
-        acting = roles.find_reaching(IMMEDIATE, roles.collect([holder])) & self._find_schema_users(relation) & ~free
-        users = roles.find_acting(acting) & exposure.roles & ~free & ~roles.unreported
-        if restriction.limit is Limit.NAMESAKE:
+        reaching = self._roles.find_reaching(IMMEDIATE, self._roles.collect([holder])) & self._find_schema_users(
+            relation
+        )
+        users = find_bypassing(
+            self._grants, exposure.restriction, exposure.roles, reaching, relation.group.owner, accepted
+        )
+        if exposure.restriction.limit is Limit.NAMESAKE:
             # A name is no reason to stop what a member of a restricted group has through another group.
-            held = roles.collect([holder])
-            own = (roles.find_members(held) & restriction.subjects) | (held & restriction.roles)
-            users &= roles.reach(IMMEDIATE, own)
-        if users & PUBLIC_BIT:
-            return users
-        exempt |= restriction.roles & ~exposure.roles
-        others = roles.logins & ~roles.collect(self._grants.state.running_as)
-        for group in split_roles(users & ~roles.logins):
-            logins = roles.find_members(group) & others
-            if logins and not logins & ~exempt:
-                users &= ~group
+            held, restriction = self._roles.collect([holder]), exposure.restriction
+            own = (self._roles.find_members(held) & restriction.subjects) | (held & restriction.roles)
+            users &= self._roles.reach(IMMEDIATE, own)
         return users
 
     def _find_schema_users(self, relation: LocatedObject) -> RoleSet:
@@ -256,6 +247,36 @@ class Exposures:
     def _extension_views(self) -> set[int]:
         groups = [group for group in self._grants.state.groups if group.extension and group.kind == "view"]
         return {item.oid for group in groups for item in group.members.objects()}
+
+
+def find_bypassing(
+    grants: Grants, restriction: Restriction, exposed: RoleSet, having: RoleSet, owner: RoleSet, accepted: RoleSet
+) -> RoleSet:
+    """Return the roles that get around a restriction with an object, even after SET ROLE.
+
+    A group counts unless all its logins are exempt. Their consent is no excuse, as the next member would lack it.
+
+    Args:
+        grants: The privileges.
+        restriction: The restriction.
+        exposed: The roles to which the object would give more than the restriction allows.
+        having: The roles that can use it without SET ROLE.
+        owner: Its owner.
+        accepted: The roles that may use it, as may their members.
+    """
+    roles = grants.roles
+    exempt = restriction.exempt | roles.reach(IMMEDIATE, owner)
+    free = exempt | roles.reach(IMMEDIATE, accepted)
+    users = roles.find_acting(having & ~free) & exposed & ~free & ~roles.unreported
+    if users & PUBLIC_BIT:
+        return users
+    exempt |= restriction.roles & ~exposed
+    others = roles.logins & ~roles.collect(grants.state.running_as)
+    for group in split_roles(users & ~roles.logins):
+        logins = roles.find_members(group) & others
+        if logins and not logins & ~exempt:
+            users &= ~group
+    return users
 
 
 def _is_permitted(lookup: ObjectLookup, relation: int, source: int, privilege: str) -> bool:

@@ -15,7 +15,7 @@ from dataclasses import replace
 
 from ..common.grouping import group_by
 from ..db.queries import Reader, combine, query_rows
-from ..model.row_sources import Catalog, Column, ColumnUse, RowSources, ViewColumns
+from ..model.row_sources import Catalog, Column, ColumnUse, Definer, RowSources, ViewColumns
 from .code_use import POLICIES, ROW_SECURITY, decode_row_security
 from .rules import RETURNED_COLUMNS, SOURCES, USES, decode_uses, query_rules
 
@@ -39,6 +39,21 @@ SELECT c.oid::int8, c.relnamespace::int8, r.oid IS NOT NULL AND c.oid = ALL({SOU
 )
 FROM pg_class AS c LEFT JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
 WHERE c.oid < 16384 AND c.relkind IN ('r', 'v') AND NOT has_table_privilege('public', c.oid, 'SELECT')
+"""
+
+_DEFINERS = """
+SELECT p.oid::int8, p.pronamespace::int8, ARRAY(
+    SELECT r.ev_class::int8 FROM pg_depend AS d JOIN pg_rewrite AS r ON r.oid = d.objid AND r.ev_type = '1'
+    JOIN pg_class AS c ON c.oid = r.ev_class AND c.relkind = 'v'
+    WHERE d.classid = 'pg_rewrite'::regclass AND d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid
+)
+FROM pg_proc AS p
+WHERE %s AND p.oid >= 16384 AND p.prosecdef AND p.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
+  AND NOT EXISTS (
+      SELECT FROM pg_depend
+      WHERE refclassid = 'pg_proc'::regclass AND refobjid = p.oid AND classid = 'pg_policy'::regclass
+  )
+  AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e')
 """
 
 _COLUMN_NAMES = """
@@ -70,8 +85,9 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
     if not needed:
         return RowSources()
     queries = [(ROW_SECURITY, ()), (_DISABLED, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
+    queries.append((_DEFINERS, (restricts,)))
     rules, results = yield from combine(query_rules(), query_rows(queries))
-    secured, disabled, policies, catalogs, ((inheritance,),) = results
+    secured, disabled, policies, catalogs, ((inheritance,),), definers = results
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
@@ -83,6 +99,7 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
         disabled=decode_row_security(disabled, policies, ()),
         parents=dict(parents),
         catalogs={oid: catalog for oid, catalog in closed.items() if oid in rules.users},
+        definers={oid: Definer(schema, views) for oid, schema, views in definers},
     )
 
 

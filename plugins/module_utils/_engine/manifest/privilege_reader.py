@@ -89,8 +89,10 @@ class PrivilegeReader:
     ) -> list[GrantEntry]:
         """Return a copy of the template for each schema and name of one object type."""
         kinds = self.covers[object_type]
-        if (template.columns or template.allow_bypass) and not KINDS[kinds[0]].column_privileges:
-            message = f"is allowed only for {', '.join(_TYPES_WITH_COLUMNS)}, not for the type {object_type}"
+        accepts_relation = template.allow_bypass and kinds != ("function",)
+        if (template.columns or accepts_relation) and not KINDS[kinds[0]].column_privileges:
+            types = _TYPES_WITH_COLUMNS if template.columns else [*_TYPES_WITH_COLUMNS, "function"]
+            message = f"is allowed only for {', '.join(types)}, not for the type {object_type}"
             self.report.add(fields.path_of("columns" if template.columns else "allow_bypass"), message)
             return []
         on_columns = not fields.is_omitted("columns")

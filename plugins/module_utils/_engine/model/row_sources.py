@@ -16,7 +16,7 @@ from typing import NamedTuple
 from .code_use import RowSecurity
 from .rules import WHOLE_ROW, Link, Rules, follow, invert
 
-__all__ = ["WHOLE_ROW", "Catalog", "Column", "ColumnUse", "Link", "RowSources", "ViewColumns", "follow"]
+__all__ = ["WHOLE_ROW", "Catalog", "Column", "ColumnUse", "Definer", "Link", "RowSources", "ViewColumns", "follow"]
 
 #: A relation's OID and the number of one of its columns.
 Column = tuple[int, int]
@@ -57,6 +57,13 @@ class Catalog(NamedTuple):
     columns: tuple[str, ...]
 
 
+class Definer(NamedTuple):
+    """A SECURITY DEFINER routine, with the OIDs of its schema and of the views that call it."""
+
+    schema: int
+    views: Sequence[int]
+
+
 @dataclass(frozen=True)
 class RowSources(Rules):
     """The views and rules of a database, with the tables that they lead to, by OID.
@@ -66,12 +73,15 @@ class RowSources(Rules):
         disabled: The same for each table that has policies while its row security is disabled.
         parents: The direct parents of each partition or inheritance child, unless no table is restricted.
         catalogs: The closed system catalogs that a view or a rule uses.
+        definers: The SECURITY DEFINER routines other than those of triggers, policies and extensions, if a manifest
+            restricts a table.
     """
 
     row_security: Mapping[int, RowSecurity] = field(default_factory=dict)
     disabled: Mapping[int, RowSecurity] = field(default_factory=dict)
     parents: Mapping[int, Sequence[int]] = field(default_factory=dict)
     catalogs: Mapping[int, Catalog] = field(default_factory=dict)
+    definers: Mapping[int, Definer] = field(default_factory=dict)
 
     @cached_property
     def children(self) -> Mapping[int, Sequence[int]]:

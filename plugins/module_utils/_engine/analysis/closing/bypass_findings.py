@@ -156,13 +156,14 @@ def index_accepted_bypasses(bypasses: Iterable[Bypass]) -> dict[tuple[str, Table
             tables[each.holder, get_table_name(way.relation), each.privilege][each.limit, each.hidden].append(way)
     return {
         key: "; ".join(
-            sorted(_name_restriction(*kind, (way.table.label for way in ways)) for kind, ways in each.items())
+            sorted(name_restriction(*kind, (way.table.label for way in ways)) for kind, ways in each.items())
         )
         for key, each in tables.items()
     }
 
 
-def _name_restriction(limit: Limit, hidden: str, tables: Iterable[str]) -> str:
+def name_restriction(limit: Limit, hidden: str, tables: Iterable[str]) -> str:
+    """Return the words for a restriction on some tables."""
     return f"{limit.value.format(column=hidden)} {join_names(sorted(set(tables)))}"
 
 
@@ -170,7 +171,7 @@ def _name_access(limit: Limit, hidden: str, tables: Set[str], objects: Sequence[
     """Return what a role can do with some objects, which lead to the restricted ``tables``."""
     if limit is not Limit.NAMESAKE:
         through = "" if tables == set(objects) else f" through {join_names(objects)}"
-        return f"bypass {_name_restriction(limit, hidden, tables)}{through}"
+        return f"bypass {name_restriction(limit, hidden, tables)}{through}"
     others = [label for label in objects if label not in tables]
     through = f" through {join_names(others)}" if others else ""
     return (
@@ -182,7 +183,11 @@ def describe_bypass(
     status: Status, limit: Limit, hidden: str, roles: list[str], tables: Set[str], objects: Sequence[str], hint: str
 ) -> Finding:
     """Return the guard for a way around a restriction on some tables or, if it is open already, the warning."""
-    access = _name_access(limit, hidden, tables, objects)
+    return describe_access(status, roles, _name_access(limit, hidden, tables, objects), objects, hint)
+
+
+def describe_access(status: Status, roles: list[str], access: str, objects: Sequence[str], hint: str) -> Finding:
+    """Return the same for any words that say what the roles can do."""
     if status is Status.NEW:
         message = f"{name_roles(roles)} would be able to {access}"
         return Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))

@@ -19,7 +19,7 @@ from ...access.exposure import Exposure, Exposures
 from ...access.grants import TABLE_KINDS, GroupKey
 from ...access.object_lookup import LocatedObject, ObjectLookup
 from ...access.restrictions import Limit, Restriction
-from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits, split_roles
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, list_bits, split_roles
 from ...model.inheritance import TableName
 from ...model.objects import Object, ObjectGroup, ObjectList
 from ...planner.decision import Decision
@@ -32,7 +32,7 @@ from .openings import Acls, Sides, Status
 
 
 class Way(NamedTuple):
-    """A relation, the restricted table that it leads to, and its columns that do so, unless any will."""
+    """A relation or routine, the restricted table that it leads to, and its columns that do so, unless any will."""
 
     relation: LocatedObject
     table: LocatedObject
@@ -58,6 +58,7 @@ class Bypass(NamedTuple):
         ends: When the manifest lets the privilege expire.
         sources: The source locations of the entries that grant the holder the privilege.
         by_rule: Whether a rule is the cause.
+        reaching: For routines, all roles that could call them with EXECUTE.
         parents: The restricted tables whose descendants these are, and that the holder has for at least as long.
     """
 
@@ -75,6 +76,7 @@ class Bypass(NamedTuple):
     ends: datetime = NEVER
     sources: tuple[str, ...] = ()
     by_rule: bool = False
+    reaching: RoleSet = 0
     parents: frozenset[TableName] = frozenset()
 
     @property
@@ -204,14 +206,18 @@ class BypassFinder:
             if accepted := users & ~others:
                 joining = accepted & ~case.had_relation if self._roles.collect([holder]) & case.had_relation else 0
                 yield bypass._replace(
-                    roles=self._name(self._find_newcomers(joining, case.had_relation, restriction.subjects))
+                    roles=list_names(
+                        self._roles, find_newcomers(self._roles, joining, case.had_relation, restriction.subjects)
+                    )
                 )
             if others:
                 is_granted = privilege in wanted.granted | wanted.withheld
                 is_named = privilege in declared.named.get(holder, NO_PRIVILEGES).ends
                 is_kept = name in self._decision.desired.roles and self._decision.desired.roles[name].additive
                 bypass = bypass._replace(
-                    grantees=(name,) if is_mentioned else self._name(others & restriction.subjects or others),
+                    grantees=(name,)
+                    if is_mentioned
+                    else list_names(self._roles, others & restriction.subjects or others),
                     is_from_pattern=is_granted and not (is_named or is_kept),
                     column=column,
                     is_narrowed=privilege in wanted.withheld,
@@ -220,28 +226,16 @@ class BypassFinder:
                 )
                 yield from self._divide(bypass, exposures, others, case.had_relation)
 
-    def _name(self, roles: RoleSet) -> tuple[str, ...]:
-        return tuple(self._roles.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
-
     def _divide(self, bypass: Bypass, exposures: Sequence[Exposure], users: RoleSet, had: RoleSet) -> Iterator[Bypass]:
         """Yield the part of a bypass that the plan opens, and the part that is open already."""
-        new = self._find_newcomers(users & ~had, had, exposures[0].restriction.subjects)
+        new = find_newcomers(self._roles, users & ~had, had, exposures[0].restriction.subjects)
         is_open = [self._was_working(exposure) for exposure in exposures]
         working = [way for way, was_working in zip(bypass.ways, is_open) if was_working]
         repaired = [way for way, was_working in zip(bypass.ways, is_open) if not was_working]
         parts = ((Status.NEW, users, repaired), (Status.NEW, new, working), (Status.EXISTING, users & ~new, working))
         for status, roles, ways in parts:
             if roles and ways:
-                yield bypass._replace(status=status, roles=self._name(roles), ways=ways)
-
-    def _find_newcomers(self, gaining: RoleSet, had: RoleSet, subjects: RoleSet) -> RoleSet:
-        """Return the roles that gain a relation, unless they are restricted only as members of groups that had it."""
-        newcomers = 0
-        for subject in split_roles(subjects) if gaining else ():
-            members = self._roles.find_reaching(IMMEDIATE, subject)
-            if members & gaining:
-                newcomers |= members & gaining & ~self._roles.reach(AFTER_SET_ROLE, members & had)
-        return newcomers
+                yield bypass._replace(status=status, roles=list_names(self._roles, roles), ways=ways)
 
     def _was_working(self, exposure: Exposure) -> bool:
         """Return whether the owners of the views on a way had the privileges on their sources before the plan."""
@@ -287,6 +281,21 @@ class BypassFinder:
             if privilege in wanted.granted | wanted.withheld and wanted.ends[privilege] >= ends:
                 parents.add(table)
         return frozenset(parents)
+
+
+def list_names(graph: RoleGraph, roles: RoleSet) -> tuple[str, ...]:
+    """Return the names of some roles, or only PUBLIC if that is among them."""
+    return tuple(graph.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
+
+
+def find_newcomers(graph: RoleGraph, gaining: RoleSet, had: RoleSet, subjects: RoleSet) -> RoleSet:
+    """Return the roles that gain an object, unless they are restricted only as members of groups that had it."""
+    newcomers = 0
+    for subject in split_roles(subjects) if gaining else ():
+        members = graph.find_reaching(IMMEDIATE, subject)
+        if members & gaining:
+            newcomers |= members & gaining & ~graph.reach(AFTER_SET_ROLE, members & had)
+    return newcomers
 
 
 def get_table_name(relation: LocatedObject) -> TableName:

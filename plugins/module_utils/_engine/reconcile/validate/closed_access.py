@@ -24,6 +24,8 @@ from ...analysis.closing.closed_data import (
     list_exclusive_restrictions,
     warn_about_repeated_columns,
 )
+from ...analysis.closing.definer_findings import report_definers
+from ...analysis.closing.definers import DefinerFinder, list_definer_schemas
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.ineffective import warn_about_excepted_owners, warn_about_unreached_schemas
 from ...analysis.closing.namesake_findings import report_namesakes, separate_namesakes
@@ -99,12 +101,14 @@ def _assess_restrictions(
     assessment.guards += sort_findings((*report_reopenings(reopenings), *copies))
 
     bypasses = _omit_impossible_writes(connection, find_bypasses(connection, proposal, sides), options)
-    namesakes, other_bypasses = separate_namesakes(bypasses)
+    routines = [each for each in bypasses if each.privilege == "EXECUTE"]
+    namesakes, other_bypasses = separate_namesakes(each for each in bypasses if each.privilege != "EXECUTE")
     by_severity = {ERROR: assessment.guards, WARNING: assessment.warnings, INFO: assessment.notes}
     for finding in sort_findings(
         (
             *report_bypasses(other_bypasses, decision.after.inheritance),
             *(report_namesakes(namesakes, decision.desired, sides.after) if namesakes else ()),
+            *report_definers(routines, sides),
             *note_accepted_bypasses(bypasses),
             *warn_about_repeated_columns(decision, sides),
         )
@@ -132,6 +136,8 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     schemas = {links.catalogs[oid].schema for oid in (relations - known) & links.catalogs.keys()}
     if relations - known - links.catalogs.keys():
         schemas.update(list_uninspected_schemas(decision.after, inspection.scope))
+    with_definers = list_definer_schemas(links, decision.after, decision.desired) if closed else set()
+    schemas.update(with_definers.intersection(list_uninspected_schemas(decision.after, inspection.scope)))
     with_columns = {each.oid for each in closed if each.key.column} | with_closed_names | links.partly_closed_catalogs
     others, columns = read_together(
         connection, query_objects(schemas), query_column_use(links.find_between(with_columns, known))
@@ -143,7 +149,10 @@ def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> l
     by_name = list_namesake_restrictions(namesakes, declared, decision.desired, sides.after, links)
     reserved = list_exclusive_restrictions(exclusive, decision, sides)
     restrictions = exposures.list_restrictions([*declared, *by_name, *reserved])
-    return list(BypassFinder(decision, sides, exposures).find(restrictions))
+    bypasses = list(BypassFinder(decision, sides, exposures).find(restrictions))
+    if with_definers:
+        bypasses += DefinerFinder(decision, sides, links, declared).find(with_definers)
+    return bypasses
 
 
 def _predict_objects(proposal: Proposal, groups: Sequence[ObjectGroup]) -> Sequence[ObjectGroup]:

@@ -328,6 +328,62 @@ def test_foreign_tables_change_only_if_they_are_named(db: Database, tmp_path: Pa
     assert {row[0] for row in db.query(granted)} == declared
 
 
+def reconcile_report(db: Database, directory: Path, *grants: str, **options: Any) -> set[str]:
+    """Apply entries for the role ``report``, and return its privileges on the tables in ``api``."""
+    text = "roles: [{name: report}]\ngrants:\n" + "".join(f"- {{role: report, {grant}}}\n" for grant in grants)
+    converge(db, write_file(directory, "roles.yaml", text), **options)
+    granted = """
+        SELECT concat_ws(' ', table_name, privilege_type) FROM information_schema.table_privileges
+        WHERE table_schema = 'api' AND grantee = 'report'
+        """
+    return {row[0] for row in db.query(granted)}
+
+
+def test_type_foreign_table_covers_and_manages_only_foreign_tables(
+    db: Database, tmp_path: Path, admin_login: AdminLogin
+) -> None:
+    login = admin_login()
+    owner = login.get("login_user", "postgres")
+    db.sql(FOREIGN_TABLES, "CREATE VIEW api.prices AS SELECT 1; CREATE SCHEMA local CREATE TABLE notes ()")
+    db.sql("CREATE ROLE keeper; ALTER SCHEMA api OWNER TO keeper; ALTER SCHEMA local OWNER TO keeper")
+    for table in ("offers", "old_offers", "secrets", "rates", "named", "prices"):
+        db.sql(f"ALTER TABLE api.{table} OWNER TO keeper")
+    db.sql(f"GRANT keeper TO {owner}")
+    everything = 'privileges: [SELECT], object: {type: foreign_table, schema: api, name: "*"}'
+    grants = (
+        everything,
+        everything.replace("api", "local"),
+        "privileges: [UPDATE], object: {type: foreign_table, schema: api, name: named}",
+    )
+    readable = {f"{name} SELECT" for name in ("old_offers", "secrets", "rates", "named")}
+    assert reconcile_report(db, tmp_path, *grants, **login) == readable | {"named UPDATE"}
+    assert db.value("SELECT has_table_privilege('report', 'local.notes', 'SELECT')") is False
+
+
+def test_absence_for_one_type_of_table_leaves_the_grant_for_the_other(db: Database, tmp_path: Path) -> None:
+    db.sql(FOREIGN_TABLES, "DROP FOREIGN TABLE api.old_offers, api.secrets, api.named")
+    entry = 'privileges: [SELECT], ensure: {}, object: {{type: {}, schema: api, name: "*"}}'.format
+    granted = reconcile_report(db, tmp_path, entry("present", "table"), entry("absent", "foreign_table"))
+    assert granted == {"offers SELECT"}
+    granted = reconcile_report(db, tmp_path, entry("absent", "table"), entry("present", "foreign_table"))
+    assert granted == {"rates SELECT"}
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("offers", '"api.offers" is a table, not a foreign table'),
+        ("ratse", 'foreign table "api.ratse" does not exist'),
+    ],
+)
+def test_type_foreign_table_needs_a_foreign_table(db: Database, tmp_path: Path, name: str, message: str) -> None:
+    db.sql(FOREIGN_TABLES)
+    target = f"{{type: foreign_table, schema: api, name: {name}}}"
+    text = f"roles: [{{name: report}}]\ngrants: [{{role: report, privileges: [SELECT], object: {target}}}]"
+    result = db.reconcile([write_file(tmp_path, "roles.yaml", text)], **K)
+    assert result.failed and message in result.msg
+
+
 def test_advice_says_where_a_refused_key_belongs(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE report; CREATE SCHEMA api; CREATE FUNCTION api.total() RETURNS int RETURN 1",

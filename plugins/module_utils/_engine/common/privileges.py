@@ -141,6 +141,9 @@ COVERS: Mapping[str, tuple[str, ...]] = {
     **{kind.name: (kind.name,) for kind in _KINDS if kind.name != "table"},
 }
 
+#: A type that only pgroles files have. Its objects are of the kind ``table``.
+FOREIGN_TABLE = "foreign_table"
+
 #: The kinds outside schemas that are read only if an entry names them. Schemas and databases are always read.
 NAMED_KINDS = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "parameter", "large_object")
 
@@ -224,3 +227,8 @@ def sort_privileges(privileges: frozenset[str], kind: str) -> tuple[str, ...]:
         known = [name for name in KINDS[kind].privileges if name in privileges]
     unknown = sorted(privileges.difference(known))
     return (*known, *unknown)
+
+
+def get_main_kind(object_type: str) -> Kind:
+    """Return the kind whose privileges and names apply to an object type in any file format."""
+    return KINDS["table" if object_type == FOREIGN_TABLE else COVERS[object_type][0]]

@@ -60,9 +60,11 @@ class Builder:
         foreign: Whether this is another tool's format. Its entries imply no further privileges, and make the schemas
             and objects that they name managed.
         covers: The object kinds that each ``type`` covers.
+        fallback_owner: The owner of a profile's default privileges in a schema without one, if the format has any.
     """
 
     foreign = False
+    fallback_owner: str | None = None
     covers: Mapping[str, tuple[str, ...]] = COVERS
 
     def __init__(self, declared: EntryCollector) -> None:
@@ -150,6 +152,7 @@ class Builder:
         creators = self.read_role_names(fields, "creators")
         owner_path = fields.path_of("owner")
         missing_owner_path = owner_path if fields.is_omitted("owner") else None
+        fallback_owner = self.fallback_owner if fields.is_omitted("owner") else None
         enforce_owner = self._read_enforce_owner(fields)
         keep_owner = tuple(fields.elements("keep_owner"))
         if keep_owner and fields.is_omitted("owner"):
@@ -169,7 +172,9 @@ class Builder:
                 # The names of the generated roles are unknown.
                 continue
             for item in fields.items("profiles"):
-                binding = Binding(item.value, name, item.path, fields["role_pattern"], missing_owner_path)
+                binding = Binding(
+                    item.value, name, item.path, fields["role_pattern"], missing_owner_path, fallback_owner
+                )
                 self._declared.bindings.append(binding)
 
     def _read_enforce_owner(self, fields: Fields) -> bool:

@@ -172,7 +172,8 @@ def _generate_default_privileges(
 ) -> list[DefaultPrivilegeEntry]:
     """Return a profile's default privileges for one schema, whose owner is assumed to create the objects."""
     templates = declared.profiles[binding.profile].default_privileges
-    if templates and schema.create_owner is None and binding.missing_owner_path is not None:
+    owner = binding.fallback_owner or schema.create_owner
+    if templates and owner is None and binding.missing_owner_path is not None:
         reason = (
             f"profile {show_value(binding.profile)} has default privileges, which belong to the role that creates the"
             " objects"
@@ -181,5 +182,5 @@ def _generate_default_privileges(
     entries = []
     for template in templates:
         source = f"{template.source} for {role}"
-        entries.append(replace(template, role=role, source=source, owner=schema.create_owner or "", schema=schema.name))
+        entries.append(replace(template, role=role, source=source, owner=owner or "", schema=schema.name))
     return entries

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
-from ..common.privileges import COVERS, KINDS
+from ..common.privileges import KINDS, get_main_kind
 from ..common.signatures import split_signature
 from ..common.text_checks import InvalidValue, check_name, check_string
 from ..model.settings import parse_parameter_name
@@ -62,7 +62,7 @@ def read_object_names(report: Report, fields: Fields, object_type: str, *, in_pr
     elif "name" not in key_problems:
         for item in fields.items("name"):
             try:
-                names.append(_parse_name(COVERS[object_type][0], item.value))
+                names.append(_parse_name(get_main_kind(object_type).name, item.value))
             except InvalidValue as error:
                 report.add(item.path, error.message, error.hint)
 
@@ -83,7 +83,7 @@ def check_excepted_routines(report: Report, fields: Fields) -> None:
 
 
 def _belongs_to_schema(object_type: str) -> bool:
-    return KINDS[COVERS[object_type][0]].in_schema
+    return get_main_kind(object_type).in_schema
 
 
 def _check_keys(fields: Fields, object_type: str) -> dict[str, _KeyProblem]:

@@ -14,7 +14,7 @@ from itertools import product
 
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
-from ..common.privileges import ALL, COVERS, KINDS, PUBLIC, canonical_privilege
+from ..common.privileges import ALL, COVERS, FOREIGN_TABLE, KINDS, PUBLIC, canonical_privilege, get_main_kind
 from ..model.policy import DefaultPrivilegeEntry, GrantEntry
 from ..validation.fields import Fields
 from ..validation.grants import suggest_future
@@ -101,10 +101,8 @@ class PrivilegeReader:
         if on_columns and not template.columns:
             # All columns were invalid. The record must not turn into a grant on the whole table.
             return []
-        grants = []
-        for schema, name in objects:
-            grants.append(replace(template, privileges=privileges, kinds=kinds, schema=schema, name=name))
-        return grants
+        typed = replace(template, privileges=privileges, kinds=kinds, only_foreign_tables=object_type == FOREIGN_TABLE)
+        return [replace(typed, schema=schema, name=name) for schema, name in objects]
 
     def _check_future(self, fields: Fields, grant: GrantEntry, in_profile: bool) -> None:
         """Report an entry whose effect on future objects is impossible or ambiguous."""
@@ -196,7 +194,7 @@ class PrivilegeReader:
         ALL replaces all other privileges. It is resolved here only for columns, where it does not depend on the server
         version.
         """
-        kind = KINDS[COVERS[object_type][0]]
+        kind = get_main_kind(object_type)
         valid = list(kind.privileges)
         subject = f"the type {object_type}"
         if on_columns:

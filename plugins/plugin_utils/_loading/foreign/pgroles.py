@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ....module_utils._engine.common.privileges import KINDS
+from ....module_utils._engine.common.privileges import FOREIGN_TABLE, KINDS
 from ....module_utils._engine.common.secrets import Secrets
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import EntryCollector
@@ -30,8 +30,8 @@ _BUNDLE_KEYS = dict.fromkeys(
     ("pgroles bundles are not supported", "Merge the bundle into one pgroles manifest."),
 )
 
-#: In pgroles, ``table`` does not include views. For foreign tables, see ``GrantEntry.skips_foreign_tables``.
-_COVERS = {kind: (kind,) for kind in KINDS}
+#: In pgroles, ``table`` does not include views. ``NameResolver`` tells foreign tables from other tables.
+_COVERS = {**{kind: (kind,) for kind in KINDS}, FOREIGN_TABLE: ("table",)}
 
 
 def add_pgroles_manifest(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
@@ -65,6 +65,7 @@ class PgrolesBuilder(Builder):
 
     foreign = True
     covers = _COVERS
+    fallback_owner = "postgres"
 
     def __init__(self, declared: EntryCollector, manifest: Fields) -> None:
         super().__init__(declared)
@@ -83,25 +84,10 @@ class PgrolesBuilder(Builder):
             default_owner = self._manifest["default_owner"]
             if default_owner is not None:
                 fields.put("owner", default_owner, self._manifest.path_of("default_owner"))
-            elif self._uses_default_privileges(fields):
-                self._report_missing_owner(fields)
         if fields.is_omitted("role_pattern"):
             # The pattern of another file must not apply.
             fields.values["role_pattern"] = self._manifest["role_pattern"] or _DEFAULT_ROLE_PATTERN
         super().add_schema(fields)
-
-    def _uses_default_privileges(self, schema: Fields) -> bool:
-        profiles = self._manifest["profiles"] or {}
-        for name in schema.elements("profiles"):
-            if name in profiles and profiles[name].items("default_privileges"):
-                return True
-        return False
-
-    def _report_missing_owner(self, fields: Fields) -> None:
-        """Report an omitted owner. The default owner of another file does not apply."""
-        message = "is required, because this file has no default_owner"
-        self._report.add(fields.path_of("owner"), message, "Write postgres if you rely on the default of pgroles.")
-        fields.invalid.add("owner")
 
     def add_role(self, fields: Fields) -> None:
         """Add a role. Settings that it omits are reset."""
@@ -141,7 +127,8 @@ class PgrolesBuilder(Builder):
     def add_default_privilege(self, fields: Fields) -> None:
         """Add default privileges, which need either ``schema`` or ``scope``."""
         if fields.is_omitted("owner") and self._manifest["default_owner"] is None:
-            self._report_missing_owner(fields)
+            # The default owner of another file must not apply.
+            fields.put("owner", self.fallback_owner, fields.path_of("owner"))
         self._translate_scope(fields)
         for grant in fields.elements("grant"):
             _translate_ensure(grant)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from ....module_utils._engine.common.formatting import show_value
-from ....module_utils._engine.common.privileges import KINDS, PUBLIC
+from ....module_utils._engine.common.privileges import FOREIGN_TABLE, KINDS, PUBLIC
 from ....module_utils._engine.common.text_checks import CHECKS, InvalidValue
 from ....module_utils._engine.manifest.spec_privileges import (
     OBJECT_NAME,
@@ -46,7 +46,7 @@ _SCHEMA: Option = {"type": "str", "check": "schema"}
 _ROLE_PATTERN: Option = {"type": "str", "check": "role_pattern"}
 _GRANTEE: Option = {"type": "str", "required": True, "check": _check_grantee}
 
-_OBJECT: Options = {"type": {"type": "str", "required": True, "choices": list(KINDS)}, "name": OBJECT_NAME}
+_OBJECT: Options = {"type": {"type": "str", "required": True, "choices": [*KINDS, FOREIGN_TABLE]}, "name": OBJECT_NAME}
 
 _PRIVILEGES: Options = {
     "privileges": {"type": "list", "elements": "str", "required": True, "nonempty": True},

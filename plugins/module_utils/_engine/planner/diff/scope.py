@@ -16,6 +16,7 @@ from typing import Any
 from ...common.patterns import matches_any
 from ...common.privileges import (
     BOOTSTRAP_OID,
+    PUBLIC,
     STORE_SCHEMA,
     is_predefined,
     is_system_schema,
@@ -44,6 +45,8 @@ class Scope:
         inspected: The managed schemas, those that entries name without making them managed and, once the catalog
             has been read, those that hold partitions or inheritance children of their tables.
         spares_public: The managed schemas in which PUBLIC keeps its undeclared privileges.
+        spares_foreign_tables: Those of them whose foreign tables are unmanaged. As in pgroles, that ends with an entry
+            of the type ``foreign_table`` for a role.
         complete: Whether the manifest must account for all access. Otherwise, the attributes below are empty.
         unlisted: The managed schemas that no entry lists.
         built_in: The schemas of PostgreSQL and of extensions. They are not managed, but must be accounted for.
@@ -56,6 +59,7 @@ class Scope:
     shared: Mapping[tuple[str, str], tuple[str, ...]] = field(default_factory=dict)
     inspected: frozenset[str] = frozenset()
     spares_public: frozenset[str] = frozenset()
+    spares_foreign_tables: frozenset[str] = frozenset()
     complete: bool = False
     unlisted: frozenset[str] = frozenset()
     built_in: frozenset[str] = frozenset()
@@ -98,12 +102,14 @@ def compute_scope(policy: Policy, connected_database: str) -> Scope:
     for name in managed:
         if name not in policy.schemas or policy.schemas[name].spares_public:
             spares_public.add(name)
+    with_foreign_tables = {each.schema for each in policy.grants if each.only_foreign_tables and each.role != PUBLIC}
 
     return Scope(
         schemas={name: _abbreviate(sources) for name, sources in sorted(managed.items())},
         shared={key: _abbreviate(sources) for key, sources in sorted(shared.items())},
         inspected=frozenset({*managed, *_list_named_schemas(policy)}),
         spares_public=frozenset(spares_public),
+        spares_foreign_tables=frozenset(spares_public - with_foreign_tables),
     )
 
 

@@ -107,11 +107,10 @@ schemas: [{name: s, profiles: [p]}, {name: t, profiles: [q]}, {name: u, owner: a
 default_privileges: [{schema: s, grant: [{role: app, privileges: [SELECT], on_type: table}]}]
 """
     other = 'default_owner: b\nrole_pattern: "{profile}_{schema}"\nroles: [{name: b}]'
-    problems = found(tmp_path, text, other)
-    assert list(problems) == ["a.yml: schemas[0].owner", "a.yml: default_privileges[0].owner"]
-    assert set(problems.values()) == {
-        "is required, because this file has no default_owner. Hint: Write postgres if you rely on the default of pgroles."
-    }
+    loaded = policy(tmp_path, text, other)
+    owners = {entry.role: entry.owner for entry in loaded.default_privileges}
+    assert owners == {"app": "postgres", "s-p": "postgres", "u-p": "app"}
+    assert loaded.schemas["s"].owner is None
     text = text.replace("default_privileges: [{s", "default_owner: b\ndefault_privileges: [{s")
     assert set(policy(tmp_path, text, other).roles) == {"app", "b", "s-p", "t-q", "u-p", "u-q"}
 
@@ -353,9 +352,9 @@ REFUSED: list[tuple[str, str, str]] = [
         "must have schema or scope",
     ),
     (
-        "default_privileges: [{schema: s, grant: [{role: a, privileges: [SELECT], on_type: table}]}]",
-        "default_privileges[0].owner",
-        "default_owner",
+        "default_privileges: [{owner: o, schema: s, grant: [{role: a, privileges: [SELECT], on_type: foreign_table}]}]",
+        "default_privileges[0].grant[0].on_type",
+        "foreign_table",
     ),
     (
         "default_privileges: [{owner: o, schema: s, scope: {type: schema, schema: s},"

@@ -8,27 +8,21 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from functools import cache
 from typing import NamedTuple
 
 from ..analysis.impact.grouping import Inventory
 from ..analysis.impact.impact import list_inheriting
 from ..analysis.impact.lines import DROPPED, NEW, Cause, EventLine, PlanLine, PrivilegeLine
-from ..analysis.impact.wording import join_schemas
+from ..analysis.impact.wording import FEWEST_TENANTS, join_schemas
 from ..common.display_names import join_roles, pluralize, quote_name
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC
 from ..model.memberships import DATABASE_OWNER
 from .entries import list_entries
 from .rows import Row
-
-#: The minimum number of tenants to fold. Fewer keep their own blocks, which spell out every role name.
-_FEWEST_TENANTS = 10
-_PLACEHOLDER = "{schema}"
-_WORD = re.compile(r"[^\W_]+")
+from .tenants import PLACEHOLDER, find_schema_in, generalize
 
 
 class BlockContext(NamedTuple):
@@ -134,35 +128,20 @@ def _fold_tenants(blocks: Sequence[_Block], context: BlockContext) -> Iterator[R
     templates: dict[str, tuple[Row, ...]] = {}
     tenants: dict[tuple[Row, ...], list[str]] = defaultdict(list)
     for block in blocks:
-        schema = _find_schema_in(block.role, context.schemas)
-        if schema and quote_name(schema) == schema and not any(_PLACEHOLDER in row.text for row in block.rows):
+        schema = find_schema_in(block.role, context.schemas)
+        if schema and quote_name(schema) == schema and not any(PLACEHOLDER in row.text for row in block.rows):
             entries = list_entries(block.lines, context.inventory, complete=context.complete, counted=False)
-            name = _compile_word(schema)
-            template = tuple(row._replace(text=name.sub(_PLACEHOLDER, row.text)) for row in (block.rows[0], *entries))
+            template = generalize((block.rows[0], *entries), schema)
             templates[block.role] = template
             tenants[template].append(schema)
 
     shown = set()
     for block in blocks:
         template = templates.get(block.role, ())
-        if len(tenants[template]) < _FEWEST_TENANTS:
+        if len(tenants[template]) < FEWEST_TENANTS:
             yield from block.rows
         elif template not in shown:
             shown.add(template)
             heading, *entries = template
-            yield heading._replace(text=f"{heading.text}, for each {_PLACEHOLDER} in {join_schemas(tenants[template])}")
+            yield heading._replace(text=f"{heading.text}, for each {PLACEHOLDER} in {join_schemas(tenants[template])}")
             yield from entries
-
-
-@cache  # The cache of the re module is too small for a schema per tenant.
-def _compile_word(name: str) -> re.Pattern[str]:
-    return re.compile(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])")
-
-
-def _find_schema_in(role: str, schemas: Collection[str]) -> str:
-    """Return the longest schema name that consists of consecutive words of a role name."""
-    words = list(_WORD.finditer(role))
-    candidates = []
-    for position, first in enumerate(words):
-        candidates += [role[first.start() : last.end()] for last in words[position:]]
-    return max((name for name in candidates if name in schemas), key=len, default="")

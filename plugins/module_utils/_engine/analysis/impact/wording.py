@@ -29,6 +29,9 @@ from ...common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, Cause, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .statements import INHERIT
 
+#: The minimum number of schemas with the same changes that are folded. Fewer have every name spelled out.
+FEWEST_TENANTS = 10
+
 #: Up to this many objects are named even if they are all that a schema has.
 _FEW_OBJECTS = 5
 
@@ -80,7 +83,12 @@ def _list_privilege_phrases(line: PrivilegeLine, applied: bool) -> list[str]:
 
 
 def join_schemas(names: Sequence[str]) -> str:
-    """Return schema names separated by commas, with long runs written as "tenant_1 through tenant_200"."""
+    """Return the result of ``abbreviate_schemas``, separated by commas."""
+    return ", ".join(abbreviate_schemas(names))
+
+
+def abbreviate_schemas(names: Sequence[str]) -> list[str]:
+    """Return sorted and quoted schema names, with long runs written as "tenant_1 through tenant_200"."""
     numbered = []
     for name in names:
         match = _NUMBERED.fullmatch(name)
@@ -102,7 +110,7 @@ def join_schemas(names: Sequence[str]) -> str:
             parts.append(f"{run[0]} through {run[-1]}")
         else:
             parts += [quote_name(name) for name in run]
-    return ", ".join(parts)
+    return parts
 
 
 def _name_roles(line: PrivilegeLine) -> str:

@@ -129,9 +129,11 @@ def _fold_tenants(blocks: Sequence[_Block], context: BlockContext) -> Iterator[R
     tenants: dict[tuple[Row, ...], list[str]] = defaultdict(list)
     for block in blocks:
         schema = find_schema_in(block.role, context.schemas)
-        if schema and quote_name(schema) == schema and not any(PLACEHOLDER in row.text for row in block.rows):
-            entries = list_entries(block.lines, context.inventory, complete=context.complete, counted=False)
-            template = generalize((block.rows[0], *entries), schema)
+        if not schema or quote_name(schema) != schema:
+            continue
+        rows = [block.rows[0], *list_entries(block.lines, context.inventory, complete=context.complete, counted=False)]
+        if not any(PLACEHOLDER in row.text for row in rows):
+            template = generalize(rows, schema)
             templates[block.role] = template
             tenants[template].append(schema)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 
 from ..access.changes import MEMBER
 from ..access.grants import OWNS, TABLE_KINDS
@@ -33,9 +33,13 @@ from ..common.grouping import group_by, select
 from ..common.privileges import KINDS, sort_privileges
 from .offsets import mark_offsets
 from .rows import Row
+from .tenants import fold_schemas
 
 _KINDS = (ATTRIBUTE, *KINDS, MEMBERSHIP)
 _SIGNS = "-+~"
+
+#: If an entry is longer, the schemas with the same changes move to sections, which name each of them once.
+_LONGEST_ENTRY = 250
 
 
 def list_entries(
@@ -46,8 +50,8 @@ def list_entries(
     Args:
         lines: The lines.
         inventory: Allows entries to say "all tables".
-        complete: Whether to name harmless changes instead of counting them.
-        counted: See ``name_existing_objects``.
+        complete: Whether to name harmless changes instead of counting them, and objects instead of folding schemas.
+        counted: See ``name_existing_objects``. Without it, no entry has a placeholder for a schema.
     """
     privileges = mark_offsets(select(lines, PrivilegeLine), inventory)
     reopened = [line for line in privileges if line.form.cause is Cause.LOGIN]
@@ -65,6 +69,25 @@ def list_entries(
 
 
 def _list_rows(lines: Sequence[PlanLine], inventory: Inventory | None, *, complete: bool, counted: bool) -> list[Row]:
+    word = partial(_word_entries, inventory=inventory, complete=complete, counted=counted)
+    rows = word(lines)
+    if complete or not counted or all(len(row.text) <= _LONGEST_ENTRY for row in rows):
+        return rows
+    sections, others = fold_schemas(lines, word)
+    if not sections:
+        return rows
+    parts = [*sections, *([row] for row in word(others))]
+    return [row for part in sorted(parts, key=lambda part: _rank(part[0])) for row in part]
+
+
+def _rank(row: Row) -> tuple[int, int]:
+    # Memberships are the last gains, so the access that comes with them follows directly.
+    return _SIGNS.index(row.sign), row.depth
+
+
+def _word_entries(
+    lines: Sequence[PlanLine], inventory: Inventory | None, *, complete: bool, counted: bool
+) -> list[Row]:
     named = [line for line in select(lines, PrivilegeLine) if complete or not line.form.harmless]
     harmless = [line for line in select(lines, PrivilegeLine) if line.form.harmless and not complete]
 
@@ -74,13 +97,12 @@ def _list_rows(lines: Sequence[PlanLine], inventory: Inventory | None, *, comple
     merged = _merge_lines(named, inventory)
     memberships = [line for line in merged if line.form.kind == MEMBERSHIP]
     rows += _word_lines([line for line in memberships if line.lost], counted=counted)
-    rows += _word_lines([line for line in merged if line.form.kind != MEMBERSHIP], counted=counted)
+    rows += _word_lines([line for line in merged if line.form.kind != MEMBERSHIP], counted=counted, folded=not complete)
     rows += _count_functions([line for line in harmless if line.form.ordinary])
     rows += _word_lines([line for line in memberships if not line.lost], counted=counted)
     rows += _count_columns(_merge_lines([line for line in harmless if line.form.remainder], inventory), counted=counted)
     rows += _count_revokes([line for line in harmless if line.action is Action.REVOKE])
-    # Memberships are the last gains, so the access that comes with them follows directly.
-    return sorted(rows, key=lambda row: (_SIGNS.index(row.sign), row.depth))
+    return sorted(rows, key=_rank)
 
 
 def get_sign(line: PlanLine) -> str:
@@ -159,7 +181,7 @@ def _get_family(kind: str) -> str:
     return "table" if kind in TABLE_KINDS else kind
 
 
-def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Row]:
+def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool, folded: bool = True) -> Iterator[Row]:
     """Yield a row for each line. Tables, views and future objects with the same privileges share one."""
     objects: dict[tuple[Row, str, object], list[str]] = defaultdict(list)
     for line in lines:
@@ -172,7 +194,8 @@ def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Ro
             remarks.append("(SECURITY DEFINER)")
         start = Row(get_sign(line), _locate(privileges, form.database), _get_depth(form.cause))
         family = _get_family(form.kind)
-        objects[start, " ".join(remarks), (family, line.columns)].append(name_objects(line, counted=counted))
+        phrase = name_objects(line, counted=counted, folded=folded)
+        objects[start, " ".join(remarks), (family, line.columns)].append(phrase)
     for (start, ending, _family), phrases in objects.items():
         yield start._replace(text=" ".join(filter(None, (start.text, "; ".join(phrases), ending))))
 

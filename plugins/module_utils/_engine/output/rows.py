@@ -29,7 +29,8 @@ class Row(NamedTuple):
 
     Attributes:
         sign: One of ``!-+~=``, or empty for plain text.
-        depth: 0 at the top level, 1 in a block, and 2 under an entry that causes it.
+        depth: 0 at the top level, 1 in a block, and 2 under an entry that causes it. A section for many schemas
+            adds one.
         rank: For a dangerous change, its position among those of all databases.
     """
 

@@ -25,6 +25,7 @@ from ...access.changes import (
 from ...access.grants import OWNS
 from ...access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE
 from ...common.display_names import pluralize, quote_name, quote_role
+from ...common.grouping import group_by
 from ...common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, Cause, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .statements import INHERIT
@@ -151,13 +152,13 @@ def name_privileges(line: PrivilegeLine) -> str:
     return f"{names} on"
 
 
-def name_objects(line: PrivilegeLine, *, counted: bool = True) -> str:
+def name_objects(line: PrivilegeLine, *, counted: bool = True, folded: bool = True) -> str:
     """Return the phrase for a line's objects. See ``name_existing_objects``."""
     if not line.objects:
         return ""
     if line.form.future:
         return _name_future_objects(line)
-    objects = name_existing_objects(line.form.kind, line.objects, counted=counted)
+    objects = name_existing_objects(line.form.kind, line.objects, counted=counted, folded=folded)
     if line.columns:
         noun = pluralize("column", len(line.columns))
         return f"{noun} {', '.join(quote_name(column) for column in line.columns)} of {objects}"
@@ -178,16 +179,48 @@ def _name_future_objects(line: PrivilegeLine) -> str:
     return f"future {_get_noun(kind)}s{where} (created by {creators})"
 
 
-def name_existing_objects(kind: str, objects: Sequence[SchemaObjects], *, counted: bool = True) -> str:
+def name_existing_objects(
+    kind: str, objects: Sequence[SchemaObjects], *, counted: bool = True, folded: bool = True
+) -> str:
     """Return a phrase for objects of one kind, which is abbreviated where they make up most of a schema.
 
     Unless ``counted``, it says "all tables" regardless of their number, so that it can hold for several tenants.
+    If ``folded``, many schemas with the same objects share a phrase, which sets them apart from those that differ.
     """
-    noun = _get_noun(kind)
     if kind == "schema":
         names = objects[0].names
-        return f"{pluralize(noun, len(names))} {join_schemas(names)}"
+        return f"{pluralize(kind, len(names))} {join_schemas(names)}"
+    if not folded or len(objects) < FEWEST_TENANTS:
+        return _name_by_schema(kind, objects, counted=counted)
 
+    parts = []
+    others = []
+    for same in group_by(objects, lambda item: (item.names, item.excepted)).values():
+        if len(same) >= FEWEST_TENANTS:
+            parts.append(_name_in_each_schema(kind, same, counted=counted))
+        else:
+            others += same
+    if others:
+        parts.append(_name_by_schema(kind, sorted(others, key=lambda item: item.schema), counted=counted))
+    return "; ".join(parts)
+
+
+def _name_in_each_schema(kind: str, objects: Sequence[SchemaObjects], *, counted: bool) -> str:
+    """Return a phrase for schemas whose objects and exceptions have the same names."""
+    _schema, names, excepted = objects[0]
+    if excepted == ():
+        return _name_whole_schemas(kind, objects, counted=counted)
+    noun = _get_noun(kind)
+    if excepted is None:
+        text = f"{pluralize(noun, len(names))} {', '.join(_qualify(kind, '', names))}"
+    else:
+        number = f"{len(names) + len(excepted):,} " if counted else ""
+        text = f"all {number}{noun}s except {', '.join(_qualify(kind, '', excepted))}"
+    return f"{text} in each of {join_schemas([item.schema for item in objects])}"
+
+
+def _name_by_schema(kind: str, objects: Sequence[SchemaObjects], *, counted: bool) -> str:
+    noun = _get_noun(kind)
     count = sum(len(item.names) for item in objects)
     whole = []
     nearly_whole = []

@@ -12,7 +12,7 @@ TESTS ?=
 MUTANTS ?=
 FUZZ_EXAMPLES ?= 12000
 BENCH_PART ?=
-export BENCH_JOBS BENCH_LDAP2PG BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
+export BENCH_JOBS BENCH_LDAP2PG BENCH_PG BENCH_PGROLES BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
 .PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
 	ansible-devel dev demo demo-server screenshot try-service update-tools clean

@@ -36,7 +36,7 @@ _COLLECTION_PARTS = ("plugins/", "meta/", "MANIFEST.json")
 _PIP_OPTIONS = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
 
 #: The release of pgroles whose files the collection reads.
-_PGROLES_VERSION = "0.15.0"
+_PGROLES_VERSION = "0.19.0"
 
 #: The last release of ldap2pg that is written in Python. Version 6 is not in any package registry.
 _LDAP2PG_VERSION = "5.9"
@@ -60,6 +60,11 @@ def _require_programs(*programs: str) -> None:
             raise Unavailable(f"{program} is not installed")
 
 
+def read_version(program: Path) -> str:
+    """Return the version that a program prints after its name."""
+    return subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[1]
+
+
 def fetch_collections(python: Path, log: TextIO) -> Path:
     """Return an `ansible_collections` directory with the collections that the tests use.
 
@@ -69,26 +74,34 @@ def fetch_collections(python: Path, log: TextIO) -> Path:
         python: An interpreter with pip.
         log: Receives pip's output.
     """
-    requirement = read_lock("collections.txt")[0]
+    return _fetch_from_ansible(read_lock("collections.txt")[0], _COLLECTIONS, python, log)
+
+
+def fetch_community_postgresql(python: Path, log: TextIO) -> Path:
+    """Like `fetch_collections`, but return only community.postgresql, from the newest release of `ansible`."""
+    return _fetch_from_ansible(read_lock("benchmark.txt")[0], ("community/postgresql",), python, log)
+
+
+def _fetch_from_ansible(requirement: str, collections: tuple[str, ...], python: Path, log: TextIO) -> Path:
     directory = _DIRECTORY / requirement.replace("==", "-") / "ansible_collections"
     with hold_lock("companions"):
-        missing = [collection for collection in _COLLECTIONS if not (directory / collection).is_dir()]
+        missing = [collection for collection in collections if not (directory / collection).is_dir()]
         if missing:
             _DIRECTORY.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
                 # The package requires the Python of the newest ansible-core, but these collections do not.
                 options = (*_PIP_OPTIONS, "--ignore-requires-python", "--dest", scratch)
                 _run(log, python, "-m", "pip", "download", *options, requirement)
-                _unpack_collections(next(Path(scratch).glob("*.whl")), Path(scratch))
+                _unpack_collections(next(Path(scratch).glob("*.whl")), missing, Path(scratch))
                 for collection in missing:
                     (directory / collection).parent.mkdir(parents=True, exist_ok=True)
                     Path(scratch, "ansible_collections", collection).rename(directory / collection)
     return directory
 
 
-def _unpack_collections(wheel: Path, destination: Path) -> None:
+def _unpack_collections(wheel: Path, collections: list[str], destination: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
-        for collection in _COLLECTIONS:
+        for collection in collections:
             prefixes = tuple(f"ansible_collections/{collection}/{part}" for part in _COLLECTION_PARTS)
             members = [name for name in archive.namelist() if name.startswith(prefixes)]
             archive.extractall(destination, members)
@@ -122,13 +135,21 @@ def fetch_pgbouncer(log: TextIO) -> Path:
 
 
 def fetch_pgroles(log: TextIO) -> Path:
-    """Return the path of pgroles. Compiling its crate takes about five minutes."""
+    """Return the path of pgroles. Unless the right release is installed, compiling its crate takes several minutes."""
+    if (installed := shutil.which("pgroles")) and read_version(Path(installed)) == _PGROLES_VERSION:
+        return Path(installed)
     _require_programs("cargo")
     directory = _DIRECTORY / f"pgroles-{_PGROLES_VERSION}"
     program = directory / "bin" / "pgroles"
     with hold_lock("companion-pgroles"):
         if not program.is_file():
-            _run(log, "cargo", "install", "--quiet", "--locked", "--root", directory, f"pgroles-cli@{_PGROLES_VERSION}")
+            crate = f"pgroles-cli@{_PGROLES_VERSION}"
+            try:
+                _run(log, "cargo", "install", "--quiet", "--locked", "--root", directory, crate)
+            except subprocess.CalledProcessError as error:
+                raise Unavailable(
+                    f"pgroles {_PGROLES_VERSION} is not on PATH, and cargo could not install it"
+                ) from error
     return program
 
 

@@ -112,6 +112,7 @@ def main() -> None:
     nox_pins = resolve_group("nox")
     core_releases = resolve_core_releases(dev_pins)
     ansible_pins = resolve("--no-deps", "--python-version", "3.12", "-", stdin=_ANSIBLE_PACKAGE)
+    newest_ansible = f"ansible=={fetch_metadata('ansible')['Version']}"
     postgresql_releases = resolve_postgresql_releases(dev_pins)
 
     write_lock("python.txt", "The Python packages for the dependency groups in pyproject.toml.", dev_pins)
@@ -120,6 +121,8 @@ def main() -> None:
         "ansible-core.txt", "Release, oldest and newest Python, and pins that override python.txt.", core_releases
     )
     write_lock("collections.txt", "The ansible package, which provides other collections for the tests.", ansible_pins)
+    title = "The newest ansible package, which provides community.postgresql for the benchmark."
+    write_lock("benchmark.txt", title, [newest_ansible])
     write_lock(
         "postgresql.txt",
         'PostgreSQL releases, from conda-forge or npm. "beta" is only the suffix of the npm package.',

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -50,20 +49,27 @@ def install_tool(name: str) -> Installation:
         companions.Unavailable: The tool cannot be installed on this machine.
     """
     if name == COMMUNITY:
-        directory = companions.fetch_collections(Path(sys.executable), sys.stderr)
+        directory = companions.fetch_community_postgresql(Path(sys.executable), sys.stderr)
         manifest = json.loads((directory / "community/postgresql/MANIFEST.json").read_text())
         return Installation(directory, manifest["collection_info"]["version"])
-    program = companions.fetch_pgroles(sys.stderr) if name == "pgroles" else _find_ldap2pg()
-    output = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout
-    return Installation(program, output.split()[1])
+    program = _find_program(name)
+    return Installation(program, companions.read_version(program))
 
 
-def _find_ldap2pg() -> Path:
-    """Return the program that BENCH_LDAP2PG names. No package registry has version 6."""
-    program = shutil.which(os.environ.get("BENCH_LDAP2PG") or "ldap2pg")
+def _find_program(name: str) -> Path:
+    """Return the program that BENCH_PGROLES or BENCH_LDAP2PG names, or else the tool's default one."""
+    variable = f"BENCH_{name.upper()}"
+    hint = f"Hint: Set {variable} to the path of {name}, or leave it out of BENCH_TOOLS."
+    chosen = os.environ.get(variable)
+    if name == "pgroles" and not chosen:
+        try:
+            return companions.fetch_pgroles(sys.stderr)
+        except companions.Unavailable as error:
+            raise companions.Unavailable(f"{error}\n{hint}") from error
+    # No package registry has ldap2pg 6.
+    program = shutil.which(chosen or name)
     if program is None:
-        hint = "Set BENCH_LDAP2PG to the path of ldap2pg 6, or leave it out of BENCH_TOOLS."
-        raise companions.Unavailable(f"could not find ldap2pg\nHint: {hint}")
+        raise companions.Unavailable(f'could not find the program "{chosen or name}"\n{hint}')
     return Path(program).absolute()
 
 

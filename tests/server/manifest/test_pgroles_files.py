@@ -384,6 +384,17 @@ def test_type_foreign_table_needs_a_foreign_table(db: Database, tmp_path: Path, 
     assert result.failed and message in result.msg
 
 
+def test_absence_on_a_missing_object_is_satisfied(db: Database, tmp_path: Path) -> None:
+    db.sql(FOREIGN_TABLES)
+    targets = (
+        "table, schema: api, name: gone",
+        "foreign_table, schema: api, name: gone",
+        "view, schema: gone, name: v",
+    )
+    grants = [f"privileges: [SELECT], ensure: absent, object: {{type: {target}}}" for target in targets]
+    assert reconcile_report(db, tmp_path, *grants) == {"offers SELECT", "offers DELETE", "rates SELECT", "rates DELETE"}
+
+
 def test_advice_says_where_a_refused_key_belongs(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE report; CREATE SCHEMA api; CREATE FUNCTION api.total() RETURNS int RETURN 1",

@@ -151,6 +151,8 @@ class PgrolesBuilder(Builder):
 
 
 def _translate_ensure(fields: Fields) -> None:
-    """Set ``state`` from its pgroles equivalent."""
+    """Set ``state`` from its pgroles equivalent. In pgroles, a privilege on a missing object counts as absent."""
     if fields["ensure"] is not None:
         fields.put("state", fields["ensure"], fields.path_of("ensure"))
+    if fields["ensure"] == "absent":
+        fields.put("if_exists", True, fields.path_of("ensure"))

@@ -5,7 +5,7 @@
 # The state in which pgroles leaves the prepared database, as recorded by pgroles_recorded.py on PostgreSQL 18. The
 # manifests were written for this project. "ours" lists the deliberate differences, which docs/reference/pgroles-files.md describes.
 ---
-version: 0.15.0
+version: 0.19.0
 prepared: |
   CREATE ROLE owner_a; CREATE ROLE owner_b; CREATE ROLE app LOGIN; CREATE ROLE batch LOGIN; CREATE ROLE analyst;
   CREATE ROLE legacy LOGIN; CREATE ROLE team; CREATE ROLE dba LOGIN;
@@ -414,7 +414,12 @@ cases:
       role hr-reader: f|t|f|f|f|f|f|-1|never
       role stock-reader: f|t|f|f|f|f|f|-1|never
       schema hr: postgres {"hr-reader"=U/postgres,postgres=UC/postgres}
+      schema shop: owner_a {app=U/owner_a,owner_a=UC/owner_a}
       schema stock: owner_b {"stock-reader"=U/owner_b,owner_b=UC/owner_b}
+    ours:
+      why: Additive mode revokes nothing, not even for an absent rule.
+      catalog:
+        schema shop: unchanged
   - name: adopt
     mode: adopt
     drift: |
@@ -718,6 +723,85 @@ cases:
       type shop.pair: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
       type shop.positive: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
       type shop.span: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
+  - name: foreign-tables
+    drift: |
+      CREATE FOREIGN DATA WRAPPER w;
+      CREATE SERVER s FOREIGN DATA WRAPPER w;
+      CREATE FOREIGN TABLE shop.far (id int) SERVER s;
+      CREATE FOREIGN TABLE shop.line_0 PARTITION OF shop.line FOR VALUES FROM ('2019-01-01') TO ('2020-01-01') SERVER s;
+      CREATE FOREIGN TABLE stock.far (id int) SERVER s;
+      CREATE FOREIGN TABLE hr.far (id int) SERVER s;
+      CREATE SCHEMA remote;
+      CREATE FOREIGN TABLE remote.far (id int) SERVER s;
+      GRANT INSERT ON shop.far, stock.far, hr.far, remote.far TO app, batch;
+    files:
+      manifest.yml: |
+        profiles:
+          remote: {grants: [{privileges: [SELECT], object: {type: foreign_table, name: "*"}}]}
+        schemas: [{name: shop, profiles: [remote]}, {name: remote}]
+        roles: [{name: app, login: true}, {name: batch, login: true}]
+        grants:
+          - {role: app, privileges: [UPDATE], object: {type: foreign_table, schema: shop, name: far}}
+          - {role: app, privileges: [SELECT], object: {type: table, schema: stock, name: "*"}}
+          - {role: app, privileges: [SELECT], ensure: absent, object: {type: foreign_table, schema: stock, name: "*"}}
+          - {role: app, privileges: [SELECT], ensure: absent, object: {type: foreign_table, schema: stock, name: gone}}
+          - {role: app, privileges: [SELECT], object: {type: table, schema: hr, name: "*"}}
+          - {role: PUBLIC, privileges: [SELECT], object: {type: foreign_table, schema: remote, name: "*"}}
+          - {role: batch, privileges: [USAGE], object: {type: foreign_data_wrapper, name: w}}
+    catalog:
+      relation remote.far: postgres f {=r/postgres,app=a/postgres,batch=a/postgres,postgres=arwdDxtm/postgres}
+      relation shop.far: postgres f {"shop-remote"=r/postgres,app=w/postgres,postgres=arwdDxtm/postgres}
+      relation shop.item: owner_a r {owner_a=arwdDxtm/owner_a}
+      relation shop.items: owner_a v {owner_a=arwdDxtm/owner_a}
+      relation shop.line_0: postgres f {"shop-remote"=r/postgres,postgres=arwdDxtm/postgres}
+      relation shop.line_1: postgres r {postgres=arwdDxtm/postgres}
+      relation shop.number: owner_a S {owner_a=rwU/owner_a}
+      relation stock.far: postgres f {postgres=arwdDxtm/postgres}
+      role shop-remote: f|t|f|f|f|f|f|-1|never
+      routine shop.f(integer): postgres {=X/postgres,postgres=X/postgres}
+      schema shop: owner_a {owner_a=UC/owner_a}
+      wrapper w: '{batch=U/postgres,postgres=U/postgres}'
+  - name: foreign-servers
+    drift: |
+      CREATE FOREIGN DATA WRAPPER w;
+      CREATE SERVER named FOREIGN DATA WRAPPER w;
+      CREATE SERVER other FOREIGN DATA WRAPPER w;
+      GRANT USAGE ON FOREIGN SERVER named, other TO batch;
+      GRANT USAGE ON FOREIGN DATA WRAPPER w TO batch;
+    files:
+      manifest.yml: |
+        roles: [{name: app, login: true}, {name: batch, login: true}]
+        grants: [{role: app, privileges: [USAGE], object: {type: foreign_server, name: named}}]
+    catalog:
+      foreign server named: '{app=U/postgres,postgres=U/postgres}'
+      foreign server other: '{postgres=U/postgres}'
+    ours:
+      why: A rule makes only the server that it names managed.
+      catalog:
+        foreign server other: unchanged
+  - name: no-owner-and-underscore
+    drift: |
+      CREATE TYPE stock._hidden AS ENUM ('a');
+      CREATE TYPE stock._shown AS ENUM ('a');
+      GRANT USAGE ON TYPE stock._hidden TO app;
+    files:
+      manifest.yml: |
+        profiles:
+          viewer: {default_privileges: [{privileges: [SELECT], on_type: table}]}
+        schemas: [{name: stock, profiles: [viewer]}, {name: fresh, profiles: [viewer]}]
+        roles: [{name: app, login: true}]
+        grants: [{role: app, privileges: [USAGE], object: {type: type, schema: stock, name: _shown}}]
+        default_privileges: [{schema: stock, grant: [{role: app, privileges: [USAGE], on_type: sequence}]}]
+    catalog:
+      default postgres|fresh|r: '{"fresh-viewer"=r/postgres}'
+      default postgres|stock|S: '{app=U/postgres}'
+      default postgres|stock|r: '{"stock-viewer"=r/postgres}'
+      relation stock.bin: owner_b r {owner_b=arwdDxtm/owner_b}
+      role fresh-viewer: f|t|f|f|f|f|f|-1|never
+      role stock-viewer: f|t|f|f|f|f|f|-1|never
+      schema fresh: postgres NULL
+      type stock._hidden: postgres {=U/postgres,postgres=U/postgres}
+      type stock._shown: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
   - name: default-absent
     drift: |
       ALTER DEFAULT PRIVILEGES FOR ROLE owner_a IN SCHEMA shop GRANT DELETE, UPDATE ON TABLES TO app;

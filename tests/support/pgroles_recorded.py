@@ -111,7 +111,7 @@ def main() -> None:
                 _apply(program, db, path, case)
                 if "ours" not in case:
                     options = {"manifest": [str(path)], "reconciliation_mode": case.get("mode", "authoritative")}
-                    after = db.reconcile(check=True, ignore_roles="*", **options)
+                    after = db.reconcile(check=True, manifest_format="pgroles", ignore_roles="*", **options)
                     assert after.get("sql") == [], f"{case['name']}: {after}"
             case["catalog"] = find_changes(before, read_catalog(db))
         finally:

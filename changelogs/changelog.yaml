@@ -615,6 +615,28 @@ releases:
            - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: "*"}, columns: phone, if_exists: true, state: absent}
            - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: history}, columns: phone, if_exists: true, allow_bypass: true}
 
+        **The drift check fails for more ways around restrictions:** a SECURITY DEFINER function whose owner can read a hidden column or a closed table, policies on a
+        table whose row security is disabled, a view of an exclusive column, a materialized view of a function that returns a table's rows, and a group's view that
+        only its members' entries accept. For example:
+
+        .. code-block:: text
+
+           role "bi" can call SECURITY DEFINER sales.contact(integer), whose owner is not bound by hidden column "phone" of sales.customer
+
+        Close it as the hint says, or add the hint's entry with ``allow_bypass`` to ``grants``. For a function, then apply.
+
+        **An earlier export may accept every future partition.** If an entry with the comment "here or in partitions" names a parent table, an apply grants each new
+        partition to its roles, despite row security. Unless that is meant, export again, and copy the new entries for the parent and its partitions:
+
+        .. code-block:: yaml
+
+           # Before
+           - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: orders}, if_exists: true, allow_bypass: true}
+           - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: "orders_20*"}, if_exists: true}
+           # After
+           - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: orders}, if_exists: true}
+           - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: [orders_2025, orders_2026]}, if_exists: true, allow_bypass: true}
+
         **A default privilege may not defeat future: false beside state: absent.** An apply commits its plan and then fails with ``access_open``, as do both checks:
 
         .. code-block:: text
@@ -650,6 +672,15 @@ releases:
         The guard for migrations looks in every schema in which the role has a pattern, and stops a new column whose name contains a hidden one. Its hint also has an
         entry that lets every rebuild of the table pass. It no longer stops for a table that shares only some columns with a closed one, or because a closed pattern
         matches nothing. It therefore misses the newest table of a schema if that has no key and is renamed out of such a pattern.
+      - A plan stops at a guard if a role loses a table with row security and gains an unsecured one with its columns, as after ``CREATE TABLE ... LIKE``.
+      - The access review lists hidden and exclusive columns and closed tables with their readers, in the HTML report and in ``<database>-hidden-data.csv``.
+      - A plan lists under "Needs attention" when a member gains data that is hidden from its group, or a role that had some columns gains the whole table.
+        Its action in ``access_changes`` is ``opened``.
+      - The message about a way around a restriction names a rule as its cause, and the hint for a view explains ``SELECT *``.
+      - >-
+        pgroles files are read as pgroles 0.19 reads them, including ``type: foreign_table``, default privileges without an owner, and ``ensure: absent`` on a missing
+        object. Files that were valid plan the same, and the manual lists the differences.
+      - The summary states the changes that ten or more schemas share only once, and lists each schema that differs.
       - The summary counts the memberships that a run leaves to a directory, and ``skipped_changes`` lists them with the reason ``directory``.
       - pg_role_reconcile - with ``databases``, the top level of the result has the ``skipped_changes`` of all parts.
       - |-
@@ -670,6 +701,7 @@ releases:
         - They work on as many databases as fit in a quarter of the free connections, and on at least one.
         - Every database gets a brief first attempt to revoke its expired privileges before a locked one is retried, and a login or a wait in PgBouncer that has
           timed out is not repeated.
+      - Assertions, expiries and the guard for user mappings no longer count a table that a view names only in a constant. That guard also covers the rules of ``security_invoker`` views.
       - A rotation after a refused plan no longer revokes the members of the login whose password it sets.
       - After a group or a user has expired, the next check with the directory has no change, and the directory's record does not excuse a new grant of that membership.
       - Revoking a chain of three or more grantors that ends in a column privilege no longer rolls back the apply, and the undo script restores such a chain.

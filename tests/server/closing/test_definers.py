@@ -41,6 +41,7 @@ def test_closing_a_routine_keeps_it_for_its_other_callers(db: Database, admin: d
         'role "ann" can call SECURITY DEFINER s.f(), whose owner is not bound by hidden column "note" of s.t'
     )
     manifest = add_entries(HIDDEN, list_offered([warning], 0) + list_offered([warning], 1))
+    manifest["roles"] = [{"name": "ann", "login": True}]
     db.converge(manifest, **admin)
     assert is_green(db, manifest, admin)
     assert can(db, "ben", "SELECT s.f()") and not can(db, "ann", "SELECT s.f()")

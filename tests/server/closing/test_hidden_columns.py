@@ -138,5 +138,6 @@ def test_if_exists_does_not_let_a_rename_open_the_access(
     manifest = {"grants": [everything, select_entry("ann", "t", state="absent", if_exists=True, **columns)]}
     db.converge(manifest, **admin)
     as_owner(db, f"ALTER TABLE s.t RENAME {rename}")
-    assert "may have been closed" in find_guards(db, manifest, admin)[0]["message"]
+    reason = "same name as a hidden column" if columns and rename == "TO renamed" else "may have been closed"
+    assert reason in find_guards(db, manifest, admin)[0]["message"]
     db.changes_nothing({"grants": [everything, edit]}, **admin)

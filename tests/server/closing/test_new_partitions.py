@@ -25,7 +25,7 @@ FURTHER = pytest.mark.slow(ci=False)
 @pytest.fixture
 def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     options = create_shop(db, admin_login)
-    as_owner(db, "CREATE TABLE s.r (day int, note text) PARTITION BY LIST (day)")
+    as_owner(db, "ALTER TABLE s.t DROP note; CREATE TABLE s.r (day int, note text) PARTITION BY LIST (day)")
     as_owner(db, "CREATE TABLE s.r_p1 PARTITION OF s.r FOR VALUES IN (1)")
     return options
 
@@ -138,7 +138,7 @@ def test_group_does_not_get_a_partition_with_a_column_that_is_hidden_from_its_me
 ) -> None:
     db.sql("DROP TABLE s.r_p1; GRANT editors TO ann")
     manifest = {"grants": [*give_to("editors"), select_entry("ann", "r_p*", columns="note", state="absent")]}
-    db.converge(manifest, **admin)
+    db.converge(manifest, approve=True, **admin)  # The parent's column has the hidden name.
     as_owner(db, NEXT)
     result = db.changes_nothing(manifest, **admin)
     assert [each["objects"] for each in result.find_findings("restriction_bypassed")] == [["s.r"]]

@@ -129,7 +129,14 @@ def test_guide_keeps_the_column_and_other_tenants_unreadable(
     assert can(db, "support", "TABLE sales.orders_2027", "SELECT id FROM sales.history")
     assert not can(db, "support", "SELECT email FROM sales.history")
     check_protection(db, "email")
-    assert reader.play(check_drift).status == 0
+
+    # 5. Views of an exclusive column are checked too.
+    reader.edit()
+    reader.run()
+    reader.execute("CREATE VIEW sales.names AS SELECT name FROM sales.customers")
+    with reader.manifest.open("a", encoding="utf-8") as file:
+        file.write("  - {role: acme, privileges: SELECT, object: {type: view, schema: sales, name: names}}\n")
+    assert 'exclusive column "name"' in reader.play(check_drift).output
     assert reader.position == len(STEPS)
 
 

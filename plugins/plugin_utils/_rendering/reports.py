@@ -24,7 +24,7 @@ from ...module_utils._engine.common.yaml_text import to_yaml
 from ...module_utils._engine.report.review_terms import ReviewRow
 from .files import encode, escape_file_name, write
 from .html.document import render_html
-from .spreadsheet import format_history, format_review
+from .spreadsheet import format_hidden_data, format_history, format_review
 
 #: The version of the JSON file, as in docs/review.schema.json.
 _REVIEW_FORMAT = 1
@@ -65,6 +65,13 @@ def write_reports(directory: str, database: str, report: Mapping[str, Any], host
     with _isolating_errors(written):
         if report["temporary_access"]:
             spreadsheets.write("temporary-access", format_history(report["temporary_access"]))
+    with _isolating_errors(written):
+        if report["hidden_data"]["items"]:
+            spreadsheets.write(
+                "hidden-data", format_hidden_data(report["hidden_data"], report["review"]["line_numbers"])
+            )
+        else:
+            spreadsheets.remove("hidden-data")
     with _isolating_errors(written):
         backlog_path = f"{prefix}-backlog.yml"
         if report["backlog"] is None:
@@ -107,6 +114,18 @@ class _Spreadsheets:
             self._keep_if_edited(path, (checksum, self.checksums.get(name)))
         write("output_dir", path, text)
         self.checksums[name] = checksum
+
+    def remove(self, name: str) -> None:
+        """Remove a file that an earlier run wrote, so that nobody takes it for part of this review.
+
+        Raises:
+            Failure: The file has been edited, and could not be kept under another name.
+        """
+        path = f"{self._prefix}-{name}.csv"
+        if _is_regular_file(path):
+            self._keep_if_edited(path, (self.checksums.get(name),))
+        self._warnings += _remove_stale_file(path)
+        self.checksums.pop(name, None)
 
     def _keep_if_edited(self, path: str, unedited: Sequence[str | None]) -> None:
         try:

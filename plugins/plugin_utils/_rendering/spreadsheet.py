@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Format the review and the history of temporary access as CSV files that are safe to open in a spreadsheet."""
+"""Format the parts of an access review as CSV files that are safe to open in a spreadsheet."""
 
 from __future__ import annotations
 
@@ -12,14 +12,16 @@ import csv
 import io
 import json
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
+from typing import Any
 from zlib import crc32
 
 from ...module_utils._engine.common.escaping import escape_invisible
+from ...module_utils._engine.common.findings import add_line_numbers
 from ...module_utils._engine.explain.model import EVERYTHING
 from ...module_utils._engine.report.review_terms import CLUSTER, FUTURE_PREFIX, ReviewRow
-from .html.wording import StatusWording
+from .html.wording import StatusWording, describe_all_tables, name_restriction
 from .templating import format_time
 
 #: A new column goes at the end, because spreadsheets and programs refer to the others by position.
@@ -49,6 +51,24 @@ _HISTORY_COLUMNS = (
     "requested by",
     "approved by",
 )
+
+_HIDDEN_COLUMNS = (
+    "number",
+    "table",
+    "column",
+    "restriction",
+    "hidden from",
+    "logins",
+    "route",
+    "role",
+    "through",
+    "bypass",
+    "entry",
+    "reason",
+)
+
+#: In the file of hidden data, a longer list appears once, and later rows refer to it.
+_MAX_REPEATED_LENGTH = 1000
 
 #: The ``id`` of a line that continues the long cells of the row above it.
 CONTINUED = "continued"
@@ -93,6 +113,50 @@ def format_history(memberships: Iterable[Sequence[str | None]]) -> str:
         cells["reason"] = _format_reason(cells["reason"])
         records.append(list(map(_escape_cell, cells.values())))
     return _format_csv(_HISTORY_COLUMNS, records)
+
+
+def format_hidden_data(hidden: Mapping[str, Any], line_numbers: Mapping[str, int]) -> str:
+    """Return the content of the CSV file with a row for each route to hidden data. See ``review_hidden_data``."""
+    first_rows: dict[tuple[str, str], int] = {}
+    records = []
+    for number, cells in enumerate(_list_hidden_cells(hidden, line_numbers), 1):
+        for column in ("hidden from", "logins", "through", "entry"):
+            if len(cells[column]) > _MAX_REPEATED_LENGTH:
+                first = first_rows.setdefault((column, cells[column]), number)
+                if first != number:
+                    cells[column] = f"the same as in row number {first}"
+        cells["number"] = str(number)
+        parts = [_split_cell(escape_invisible(cells[column])) for column in _HIDDEN_COLUMNS]
+        # The lines that continue a long cell repeat the short ones, so that a filter finds them too.
+        for line in range(max(map(len, parts))):
+            texts = (each[0] if len(each) == 1 else "".join(each[line : line + 1]) for each in parts)
+            records.append(list(map(_escape_cell, texts)))
+    return _format_csv(_HIDDEN_COLUMNS, records)
+
+
+def _list_hidden_cells(hidden: Mapping[str, Any], line_numbers: Mapping[str, int]) -> Iterator[dict[str, str]]:
+    logins = [", ".join(names) for names in hidden["logins"]]
+    for item in hidden["items"]:
+        closures = item["closures"]
+        sources = ", ".join(source for each in closures for source in each["sources"])
+        cells = {
+            **dict.fromkeys(_HIDDEN_COLUMNS, ""),
+            "table": ", ".join(item["tables"]) or describe_all_tables(item["column"]),
+            "column": item["column"],
+            "restriction": "; ".join(name_restriction(each, item["column"]) for each in closures),
+            "hidden from": "; ".join(
+                ("all roles except " if each["is_exclusive"] else "") + ", ".join(each["roles"]) for each in closures
+            ),
+            "entry": add_line_numbers(sources, line_numbers),
+            "reason": _format_reason("; ".join(filter(None, (each["reason"] for each in closures)))),
+        }
+        for row in item["rows"]:
+            route = {"route": row["route"], "role": row["role"], "through": ", ".join(row["through"])}
+            yield {**cells, **route, "logins": logins[row["logins"]], "bypass": row["consent"]}
+        if item["has_shared_rows"]:
+            yield {**cells, "logins": f"see {describe_all_tables(item['column'])}"}
+        elif item["tables"] and not item["rows"]:
+            yield cells
 
 
 def _format_csv(header: Sequence[str], records: Iterable[Sequence[str]]) -> str:

@@ -11,13 +11,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from ..analysis.closing.bypasses import Bypass
 from ..analysis.impact.impact import Impact
 from ..analysis.impact.lines import Action, EventLine, PlanLine
 from ..common.findings import Finding
 from ..common.remedies import Outstanding
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
-from ..model.inheritance import TableName
 from ..model.parts import CLUSTER
 from ..model.records import Records
 from ..model.server import Server
@@ -75,8 +75,7 @@ class Outcome:
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
         open_access: The access that contradicts a closing entry both before and after the plan.
-        accepted_bypasses: For a report, the restrictions that ``allow_bypass`` lets roles bypass after the plan, by
-            the grantee's name, the relation and the privilege.
+        bypasses: For a report, the ways around restrictions after the plan.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         outstanding: What suggested removals wait for, such as access that the plan gives and the SQL does not.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
@@ -96,7 +95,7 @@ class Outcome:
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     open_access: tuple[Finding, ...] = ()
-    accepted_bypasses: Mapping[tuple[str, TableName, str], str] = field(default_factory=dict)
+    bypasses: Sequence[Bypass] = ()
     unrevoked: tuple[Finding, ...] = ()
     outstanding: Outstanding = field(default=Outstanding())
     unterminated_roles: frozenset[str] = frozenset()

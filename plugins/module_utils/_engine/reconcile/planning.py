@@ -189,7 +189,7 @@ def compose_outcome(
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
         open_access=tuple(assessment.open_access),
-        accepted_bypasses=assessment.accepted_bypasses,
+        bypasses=assessment.bypasses,
         unrevoked=tuple(unrevoked),
         findings=(*progress.warnings, *plan.findings, *warnings),
     )

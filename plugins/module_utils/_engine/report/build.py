@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Callable
 
+from ..analysis.closing.bypass_findings import index_accepted_bypasses
 from ..common.address import Address
 from ..common.escaping import escape_invisible
 from ..common.findings import WARNING
@@ -25,6 +26,8 @@ from ..output.outcome import Outcome
 from ..output.rows import Row
 from .access import collect_access
 from .expiries import complete_expiries
+from .hidden_data import HiddenData
+from .hidden_review import review_hidden_data
 from .review import list_review_rows, make_schema_check
 
 
@@ -40,6 +43,7 @@ def build_report(
     summary_rows: Sequence[Row],
     history: Sequence[Sequence[str | None]] = (),
     has_expired_access: bool = False,
+    hidden: HiddenData | None = None,
 ) -> dict[str, Any]:
     """Return the report of one database, for ``write_reports`` on the controller.
 
@@ -54,12 +58,14 @@ def build_report(
         summary_rows: The complete plan summary, without its header.
         history: The temporary memberships from ``Store.read_history``.
         has_expired_access: Whether earlier transactions of the task revoke expired access, which ``outcome`` lacks.
+        hidden: The data that the manifest closes.
 
     Returns:
         Data for ``ReportData.pack``, with these keys:
 
         - ``access``: the content of the HTML report.
         - ``review``: the rows of the review, with the line numbers and last days of their entries.
+        - ``hidden_data``: the result of ``review_hidden_data``.
         - ``backlog``: a manifest that declares the backlog, or None if there is no backlog.
         - ``temporary_access``: the rows of ``history``.
 
@@ -72,7 +78,8 @@ def build_report(
     backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, brief=False)
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
-    current = overview.before.state if check_mode else overview.after.state
+    reviewed = overview.before if check_mode else overview.after
+    current = reviewed.state
     access = {
         "server": address.server,
         "time": format_timestamp(outcome.server.clock),
@@ -91,6 +98,7 @@ def build_report(
     report = {
         "access": access,
         "review": _collect_review(outcome, overview, policy, applied=not check_mode),
+        "hidden_data": review_hidden_data(hidden or HiddenData(), reviewed, outcome.bypasses, policy),
         "backlog": None,
         "temporary_access": history,
     }
@@ -102,6 +110,7 @@ def build_report(
 def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
     server = outcome.snapshot.server
     temporary = outcome.desired.temporary_memberships.values()
+    accepted = index_accepted_bypasses(outcome.bypasses)
     last_days = {}
     for entry, expiry in outcome.desired.upcoming_expiries.items():
         # An entry that expires at midnight was last valid on the day before.
@@ -110,9 +119,7 @@ def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, 
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "rows": list_review_rows(
-            overview, policy, outcome.plan.changes, temporary, outcome.accepted_bypasses, applied=applied
-        ),
+        "rows": list_review_rows(overview, policy, outcome.plan.changes, temporary, accepted, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
     }

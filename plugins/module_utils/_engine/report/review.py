@@ -135,7 +135,7 @@ def list_review_rows(
         policy: The compiled manifest.
         changes: The plan's changes.
         temporary: The temporary memberships.
-        bypasses: See ``Outcome.accepted_bypasses``.
+        bypasses: The result of ``index_accepted_bypasses``.
         applied: Whether these changes have been made.
     """
     if applied:
@@ -197,7 +197,7 @@ def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], sour
     }
 
 
-def _find_reason(entry: str | None, policy: Policy) -> str | None:
+def find_reason(entry: str | None, policy: Policy) -> str | None:
     """Return the distinct ``reason`` values of the entries at one or more locations, or None if they have none."""
     if not entry:
         return None
@@ -241,7 +241,7 @@ def _list_privilege_rows(
             if key.source in (DIRECT, BY_PUBLIC):
                 row["effective"] = can_use_schema(key.role, key.schema)
             if key.status in _JUSTIFIED:
-                row["reason"] = _find_reason(key.entry, policy)
+                row["reason"] = find_reason(key.entry, policy)
             rows.append(row)
     return rows
 
@@ -357,7 +357,7 @@ def _list_default_privilege_rows(
             if grant_option:
                 row["with_grant_option"] = True
             entries = reasons.find_default_entries((default.owner, schema, default.kind), grantee, privileges)
-            row["reason"] = _find_reason(entries, policy)
+            row["reason"] = find_reason(entries, policy)
             yield row
 
 
@@ -384,5 +384,5 @@ def _list_membership_rows(
         if first.status == TEMPORARY:
             row.update(entry=f"temporary {first.entry}", reason=requests.get((member, group)))
         elif first.status == DECLARED:
-            row["reason"] = _find_reason(first.entry, policy)
+            row["reason"] = find_reason(first.entry, policy)
         yield row

@@ -29,3 +29,14 @@ CLUSTER: Final = "cluster"
 
 #: Starts the object type of a row about default privileges, as in ``future_table``. The name is the creating role.
 FUTURE_PREFIX: Final = "future_"
+
+# Routes to hidden data, besides the values of ``source`` and the types of objects.
+ROUTE_REPLICATION: Final = "REPLICATION"
+ROUTE_FILES: Final = "server files"
+ROUTE_GENERATED: Final = "generated column"
+ROUTE_RELATIVE: Final = "partition, child or parent"
+ROUTE_NAMESAKE: Final = "namesake"
+
+# Whether ``allow_bypass`` accepts a route that gets around a restriction.
+ACCEPTED: Final = "accepted"
+NOT_ACCEPTED: Final = "not accepted"

@@ -32,6 +32,7 @@ from ..reconcile.validate.advice import make_delegation
 
 if TYPE_CHECKING:
     from ..explain.overview import AccessOverview
+    from ..report.hidden_data import HiddenData
 
 
 class ObservedManifest(ApplyManifest):
@@ -43,6 +44,7 @@ class ObservedManifest(ApplyManifest):
     Attributes:
         report: Whether the task writes the database's reports.
         overview: The access of all roles, if there is a report.
+        hidden: The data that the manifest closes, in the same case.
     """
 
     checks_names = True
@@ -53,6 +55,7 @@ class ObservedManifest(ApplyManifest):
         self._databases = databases
         self.report = report
         self.overview: AccessOverview | None = None
+        self.hidden: HiddenData | None = None
 
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
         return note_unseen_databases(db.connection, changes, before, self._databases)
@@ -78,9 +81,10 @@ class ObservedManifest(ApplyManifest):
 
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection
-        self.overview = None
+        self.overview = self.hidden = None
         if self.report and access is not None:
             from ..explain.overview import build_overview
+            from ..report.hidden_data import read_hidden_data
 
             progress.start("explain")
             snapshot = add_built_in_objects(db.connection, access.state)
@@ -89,3 +93,4 @@ class ObservedManifest(ApplyManifest):
             plan = replace(proposal.plan, changes=(*inspection.preceding.changes, *proposal.plan.changes))
             decision = replace(proposal.decision, plan=plan)
             self.overview = build_overview(snapshot, access, decision, inspection.lookups, initial)
+            self.hidden = read_hidden_data(db.connection, proposal.decision, inspection.lookups, access.state)

@@ -22,7 +22,7 @@ from .graph import build_graph
 from .matrix import build_matrix
 from .names import NameLists
 from .search import format_search_data
-from .wording import LEVELS, describe_skipped
+from .wording import LEVELS, describe_all_tables, describe_skipped, name_restriction
 
 #: The files in ``assets/``. They are concatenated in this order.
 STYLES = ("report.css", "graph.css", "media.css")
@@ -57,6 +57,9 @@ def render_html(content: Mapping[str, Any], host: str) -> str:
         names=NameLists().format,
         describe_status=report.describe_status,
         describe_skipped=describe_skipped,
+        hidden=content["hidden_data"],
+        name_restriction=name_restriction,
+        describe_all_tables=describe_all_tables,
         levels=LEVELS,
         explain=explain,
     )

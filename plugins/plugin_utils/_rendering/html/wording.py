@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ....module_utils._engine.explain import model as explain
 from ....module_utils._engine.output.reason_labels import REASON_LABELS
@@ -88,3 +88,15 @@ class StatusWording:
         if not reasons:
             return text
         return f"\u201c{'; '.join(reasons)}\u201d, {text}"
+
+
+def name_restriction(closure: Mapping[str, Any], column: str) -> str:
+    """Return the term for one of the ``closures`` of a column or, if ``column`` is empty, of a table."""
+    if closure["is_exclusive"]:
+        return "exclusive column" if column else "exclusive table"
+    return "hidden column" if column else "closed table"
+
+
+def describe_all_tables(column: str) -> str:
+    """Return the words for all tables with a hidden column or, if ``column`` is empty, for all closed tables."""
+    return "(all tables listed with this column)" if column else "(all tables listed without a column)"

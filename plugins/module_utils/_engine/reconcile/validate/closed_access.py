@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...access.exposure import Exposures
 from ...access.grants import TABLE_KINDS
 from ...access.view_access import accepts_command
-from ...analysis.closing.bypass_findings import index_accepted_bypasses, note_accepted_bypasses, report_bypasses
+from ...analysis.closing.bypass_findings import note_accepted_bypasses, report_bypasses
 from ...analysis.closing.bypasses import Bypass, BypassFinder
 from ...analysis.closing.closed_before import Signs, list_needed_histories
 from ...analysis.closing.closed_data import (
@@ -115,7 +115,7 @@ def _assess_restrictions(
     ):
         by_severity[finding.severity].append(finding)
     if options.report:
-        assessment.accepted_bypasses = index_accepted_bypasses(bypasses)
+        assessment.bypasses = bypasses
 
 
 def find_bypasses(connection: Connection, proposal: Proposal, sides: Sides) -> list[Bypass]:

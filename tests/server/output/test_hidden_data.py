@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.closing import as_owner
+from tests.support.closing import as_owner, can
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import AdminLogin, create_shop, select_entry
@@ -146,6 +146,35 @@ def test_review_names_every_reader_with_its_route(db: Database, admin_login: Adm
     assert "outsider" not in section
 
 
+def test_review_lists_all_callers_of_a_function_whose_owner_can_read(db: Database, tmp_path: Path) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.sql("CREATE ROLE cy LOGIN; CREATE ROLE dee LOGIN")
+    definer = "RETURNS text LANGUAGE sql SECURITY DEFINER AS 'SELECT min(note) FROM s.t'"
+    as_owner(
+        db,
+        *(f"CREATE FUNCTION s.{name}() {definer}" for name in ("peek", "other", "powerless")),
+        "REVOKE EXECUTE ON FUNCTION s.peek, s.other FROM PUBLIC; GRANT EXECUTE ON FUNCTION s.peek TO ann",
+        "GRANT EXECUTE ON FUNCTION s.other TO ben, cy, dee; CREATE VIEW public.v AS SELECT s.other()",
+        "GRANT SELECT ON public.v TO cy; CREATE VIEW s.pay AS TABLE s.u; GRANT SELECT ON s.pay TO ben",
+    )
+    db.sql("ALTER FUNCTION s.powerless OWNER TO ben")
+    peek = {"type": "function", "schema": "s", "name": "peek"}
+    grants = [
+        {**HIDE, "role": "ann"},
+        {"role": "ann", "privileges": "EXECUTE", "object": peek, "allow_bypass": True},
+        select_entry("editors", "u", columns="id", exclusive=True),
+    ]
+    rows = review(db, tmp_path, {"grants": grants}, check=True)
+    assert {(row["column"], row["logins"], row["through"], row["bypass"]) for row in rows if row["through"]} == {
+        ("note", "ann", "s.peek()", "accepted"),
+        ("id", "ann", "s.peek()", ""),
+        *((column, login, "s.other()", "") for column in ("note", "id") for login in ("ben", "cy")),
+        ("id", "ben", "s.pay", "not accepted"),
+    }
+    assert can(db, "ben", "SELECT s.other()") and can(db, "cy", "TABLE public.v")
+    assert not (can(db, "dee", "SELECT s.other()") or can(db, "ann", "SELECT s.powerless()"))
+
+
 def test_check_mode_describes_the_database_before_the_plan(db: Database, tmp_path: Path) -> None:
     create_shop(db, lambda *_roles: {})
     as_owner(db, "CREATE VIEW s.v AS TABLE s.t; GRANT SELECT ON s.t TO ann; GRANT SELECT ON s.v TO ben")
@@ -226,18 +255,20 @@ def test_tenants_repeat_neither_shared_routes_nor_long_lists(db: Database, tmp_p
             f"GRANT SELECT ON {name}.mailing TO support; GRANT SELECT ON {name}.users TO {name}_app",
             f"GRANT USAGE ON SCHEMA {name} TO {name}_bi; GRANT SELECT ON {name}.history TO {name}_bi",
         )
+        db.sql(f"CREATE FUNCTION {name}.ping() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1'")
         users = {"type": "table", "schema": name, "name": "users"}
         grants.append({**HIDE, "role": f"{name}_bi", "object": users, "columns": "email"})
     rows = review(db, tmp_path, {"grants": grants}, check=True)
 
     everywhere = "(all tables listed with this column)"
     assert [row["table"] for row in rows if row["route"] == "superuser"] == [everywhere]
-    assert sum(staff[0] in row["logins"] for row in rows) == 1
+    assert [row["table"] for row in rows if row["route"] == "function"] == [everywhere] * len(tenants)
+    rows = [row for row in rows if row["route"] != "function"]
     assert sum(row["route"] == "namesake" for row in rows) == len(tenants)
     (first,) = [row for row in rows if staff[0] in row["logins"]]
     assert [(row["hidden from"], row["logins"]) for row in rows if row["table"] == "t07.users"] == [
         ("t07_bi", "t07_app"),
-        ("t07_bi", f"the same as in row number {first['number']}"),
         ("t07_bi", "t07_bi"),
+        ("t07_bi", f"the same as in row number {first['number']}"),
         ("t07_bi", f"see {everywhere}"),
     ]

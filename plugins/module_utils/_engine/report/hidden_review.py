@@ -12,11 +12,13 @@ and so does a route that many tables share, as with a support team and a schema 
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, NamedTuple
 
 from ..access.effective import EffectiveAccess
+from ..access.object_lookup import LocatedObject
 from ..access.role_sets import RoleSet, list_bits, to_key
 from ..analysis.closing.bypasses import Bypass
 from ..common.grouping import group_by
@@ -80,14 +82,9 @@ def review_hidden_data(
     for column, same in group_by(ordered, lambda data: data.column).items():
         shares = len(same) > _MAX_REPEATED_TABLES
         namesakes = filter(None, map(access.lookup.find_relation, hidden.namesakes.get(column, ())))
-        by_schema = group_by(namesakes, lambda table: table.key.schema)
-        rows = {}
-        for schema, neighbors in group_by(same, lambda data: tables[data].key.schema).items():
-            # Among many schemas, a namesake belongs to the hidden columns in its own, if that has any.
-            near = _merge(readers.list_namesake_routes(by_schema.pop(schema, ()) if shares else (), neighbors), logins)
-            rows.update({data: (*_merge(readers.list_routes(data), logins), *near) for data in neighbors})
-        remaining = [table for each in by_schema.values() for table in each]
-        common = [*_merge(readers.list_namesake_routes(remaining, same), logins), *unlimited]
+        routes, to_all = _assign_routes(readers, {data: tables[data] for data in same}, namesakes)
+        rows = {data: tuple(_merge(routes[data], logins)) for data in same}
+        common = [*_merge(to_all, logins), *unlimited]
         if shares:
             counts = Counter(row for own in rows.values() for row in own)
             shared = [row for row, count in counts.items() if count == len(same)]
@@ -97,6 +94,37 @@ def review_hidden_data(
             rows = {data: (*own, *common) for data, own in rows.items()}
         items += [{**item, "has_shared_rows": shares} for item in _list_items(rows, hidden.closures, labels, policy)]
     return {"items": items, "logins": logins.lists}
+
+
+def _assign_routes(
+    readers: Readers, tables: Mapping[Data, LocatedObject], namesakes: Iterable[LocatedObject]
+) -> tuple[Mapping[Data, Sequence[Route]], Sequence[Route]]:
+    """Return the routes to each of the columns with one name, and those that count for all of them.
+
+    A namesake or a routine only might show the data. Where it would be repeated for many tables, it counts for all.
+    """
+    routes = {data: list(readers.list_routes(data)) for data in tables}
+    by_schema = group_by(namesakes, lambda table: table.key.schema)
+    if len(tables) > _MAX_REPEATED_TABLES:
+        # A tenant's namesakes belong to the hidden columns in its own schema.
+        for schema, neighbors in group_by(tables, lambda data: tables[data].key.schema).items():
+            if len(neighbors) <= _MAX_REPEATED_TABLES:
+                near = list(readers.list_namesake_routes(by_schema.pop(schema, ()), neighbors))
+                for data in neighbors:
+                    routes[data] += near
+    to_all = list(readers.list_namesake_routes(list(chain(*by_schema.values())), list(tables)))
+
+    readable = defaultdict(list)
+    for data in tables:
+        for owner in readers.list_definer_owners(data):
+            readable[owner].append(data)
+    for owner, its_data in readable.items():
+        if len(its_data) > _MAX_REPEATED_TABLES:
+            to_all += readers.list_definer_routes(owner, its_data)
+        else:
+            for data in its_data:
+                routes[data] += readers.list_definer_routes(owner, [data])
+    return routes, to_all
 
 
 def _merge(routes: Iterable[Route], logins: _LoginLists) -> list[_Row]:

@@ -19,7 +19,9 @@ from ..access.object_lookup import LocatedObject
 from ..access.restrictions import Limit, Restriction
 from ..access.role_sets import AFTER_SET_ROLE, AS_GOOD_AS_SUPERUSERS, IMMEDIATE, RoleSet, split_roles
 from ..analysis.closing.bypasses import Bypass
+from ..analysis.closing.definers import _Callers
 from ..analysis.closing.openings import Acls, Status
+from ..common.grouping import group_by
 from ..common.privileges import PUBLIC_OID, is_predefined
 from ..model.object_id import ObjectId
 from . import review_terms as terms
@@ -66,8 +68,8 @@ class Readers:
     Args:
         access: That state.
         hidden: The hidden data.
-        bypasses: The ways around restrictions that the run has found. They say what is accepted, and add the kinds
-            of ways that are no links between relations.
+        bypasses: The ways around restrictions that the run has found. They say what is accepted, and add any way
+            that is neither a relation nor a routine.
     """
 
     def __init__(self, access: EffectiveAccess, hidden: HiddenData, bypasses: Iterable[Bypass]) -> None:
@@ -76,8 +78,12 @@ class Readers:
         self._exposures = Exposures(access, hidden.links, hidden.relations, hidden.columns)
         # A superuser is listed once, and not again for each of its groups.
         self._logins = find_connecting_logins(access) & ~access.roles.superusers[IMMEDIATE]
+        self._callers = _Callers(access, hidden.links)
+        routines = filter(None, map(access.lookup.find_function, hidden.links.definers))
+        self._definers = group_by(routines, lambda routine: access.roles.get_name(routine.group.owner))
+        self._definer_owners = sum(each[0].group.owner for each in self._definers.values())
         self._bypassing: dict[Data, dict[tuple[ObjectId, str], _Way]] = defaultdict(dict)
-        self._consents: dict[tuple[Data, ObjectId, str, str], str] = {}
+        self._consents: dict[tuple[str, ObjectId, str, str], str] = {}
         for bypass in bypasses:
             if bypass.limit.is_declared:
                 self._add_bypass(bypass)
@@ -111,9 +117,7 @@ class Readers:
 
     def list_namesake_routes(self, tables: Collection[LocatedObject], hidden: Sequence[Data]) -> Iterator[Route]:
         """Yield the routes to the namesakes of some columns in ``tables``, unless a role has all those columns."""
-        direct = self._roles.all
-        for data in hidden if tables else ():
-            direct &= self._find_direct(data)
+        direct = self._find_direct(*hidden) if tables else 0
         for data in (Data(table.item.oid, hidden[0].column) for table in tables):
             for way, holder, _column, logins in self._list_holders(data):
                 if not holder & direct:
@@ -121,22 +125,39 @@ class Readers:
                     is_table = route.kind in (terms.ROUTE_GENERATED, terms.ROUTE_RELATIVE)
                     yield route._replace(kind=terms.ROUTE_NAMESAKE if is_table else f"{route.kind} of a namesake")
 
-    def _find_direct(self, data: Data) -> RoleSet:
-        """Return the roles whose privileges let them read data in its own table, without SET ROLE."""
-        table = self._exposures.relations[data.oid]
-        permitted = self._access.lookup.find_permitted(IMMEDIATE, table, "SELECT", [data.column] if data.column else ())
+    def list_definer_owners(self, data: Data) -> list[str]:
+        """Return the owners of SECURITY DEFINER routines that can read data."""
+        return [self._roles.get_name(owner) for owner in split_roles(self._find_readers(data) & self._definer_owners)]
+
+    def list_definer_routes(self, owner: str, readable: Sequence[Data]) -> Iterator[Route]:
+        """Yield the routes through an owner's routines to data with one name, unless a role has all of it."""
+        direct = self._find_direct(*readable)
+        for routine in self._definers[owner]:
+            way = _Way(routine, "EXECUTE", self._roles.all)
+            usable = self._logins & self._roles.find_acting(self._callers.find_reaching(routine))
+            for holder in split_roles(routine.group.holders.get("EXECUTE", 0) & ~direct):
+                if logins := self._roles.find_members(holder) & usable:
+                    yield self._describe_detour(readable[0], way, self._roles.get_name(holder), logins)
+
+    def _find_direct(self, *hidden: Data) -> RoleSet:
+        """Return the roles whose privileges let them read all of some data in its own tables, without SET ROLE."""
         # A member of a superuser inherits only its privileges.
-        permitted &= ~self._roles.superusers[IMMEDIATE]
-        return permitted & self._access.find_schema_users(IMMEDIATE, str(table.key.schema))
+        roles = self._roles.all & ~self._roles.superusers[IMMEDIATE]
+        for data in hidden:
+            roles &= self._find_readers(data)
+        return roles
+
+    def _find_readers(self, data: Data) -> RoleSet:
+        return self._callers.find_readers(self._exposures.relations[data.oid], [data.column] if data.column else ())
 
     def _add_bypass(self, bypass: Bypass) -> None:
         is_accepted = bypass.status is Status.ACCEPTED
         for way in bypass.ways:
             data, target = Data(way.table.item.oid, bypass.hidden), _identify(way.relation)
-            key = (data, target, bypass.privilege, bypass.holder)
+            key = (bypass.hidden, target, bypass.privilege, bypass.holder)
             if not (is_accepted and key in self._consents):
                 self._consents[key] = terms.ACCEPTED if is_accepted else terms.NOT_ACCEPTED
-            if bypass.privilege in _READING and way.relation.key.kind not in TABLE_KINDS:
+            if bypass.privilege in _READING and way.relation.key.kind not in (*TABLE_KINDS, "function"):
                 self._bypassing[data][target, bypass.privilege] = _Way(way.relation, bypass.privilege, self._roles.all)
 
     def _list_ways(self, data: Data) -> Iterator[_Way]:
@@ -192,7 +213,7 @@ class Readers:
         return Route(kind, role, logins, way.target.label, self._get_consent(data, way, role))
 
     def _get_consent(self, data: Data, way: _Way, role: str) -> str:
-        return self._consents.get((data, _identify(way.target), way.privilege, role), "")
+        return self._consents.get((data.column, _identify(way.target), way.privilege, role), "")
 
 
 def _identify(located: LocatedObject) -> ObjectId:

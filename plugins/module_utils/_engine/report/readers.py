@@ -8,18 +8,16 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ..access.effective import EffectiveAccess
 from ..access.exposure import Exposures
-from ..access.grants import TABLE_KINDS
 from ..access.object_lookup import LocatedObject
 from ..access.restrictions import Limit, Restriction
 from ..access.role_sets import AFTER_SET_ROLE, AS_GOOD_AS_SUPERUSERS, IMMEDIATE, RoleSet, split_roles
 from ..analysis.closing.bypasses import Bypass
-from ..analysis.closing.definers import _Callers
+from ..analysis.closing.definers import Callers
 from ..analysis.closing.openings import Acls, Status
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC_OID, is_predefined
@@ -68,8 +66,7 @@ class Readers:
     Args:
         access: That state.
         hidden: The hidden data.
-        bypasses: The ways around restrictions that the run has found. They say what is accepted, and add any way
-            that is neither a relation nor a routine.
+        bypasses: The ways around restrictions that the run has found. They say what is accepted.
     """
 
     def __init__(self, access: EffectiveAccess, hidden: HiddenData, bypasses: Iterable[Bypass]) -> None:
@@ -78,11 +75,10 @@ class Readers:
         self._exposures = Exposures(access, hidden.links, hidden.relations, hidden.columns)
         # A superuser is listed once, and not again for each of its groups.
         self._logins = find_connecting_logins(access) & ~access.roles.superusers[IMMEDIATE]
-        self._callers = _Callers(access, hidden.links)
+        self._callers = Callers(access, hidden.links)
         routines = filter(None, map(access.lookup.find_function, hidden.links.definers))
         self._definers = group_by(routines, lambda routine: access.roles.get_name(routine.group.owner))
         self._definer_owners = sum(each[0].group.owner for each in self._definers.values())
-        self._bypassing: dict[Data, dict[tuple[ObjectId, str], _Way]] = defaultdict(dict)
         self._consents: dict[tuple[str, ObjectId, str, str], str] = {}
         for bypass in bypasses:
             if bypass.limit.is_declared:
@@ -153,12 +149,9 @@ class Readers:
     def _add_bypass(self, bypass: Bypass) -> None:
         is_accepted = bypass.status is Status.ACCEPTED
         for way in bypass.ways:
-            data, target = Data(way.table.item.oid, bypass.hidden), _identify(way.relation)
-            key = (bypass.hidden, target, bypass.privilege, bypass.holder)
+            key = (bypass.hidden, _identify(way.relation), bypass.privilege, bypass.holder)
             if not (is_accepted and key in self._consents):
                 self._consents[key] = terms.ACCEPTED if is_accepted else terms.NOT_ACCEPTED
-            if bypass.privilege in _READING and way.relation.key.kind not in (*TABLE_KINDS, "function"):
-                self._bypassing[data][target, bypass.privilege] = _Way(way.relation, bypass.privilege, self._roles.all)
 
     def _list_ways(self, data: Data) -> Iterator[_Way]:
         # The ways around a restriction that applies to everyone are all ways.
@@ -166,7 +159,6 @@ class Readers:
         everyone = Restriction(Limit.HIDDEN_COLUMN, data.oid, "SELECT", self._roles.all, self._roles.all, 0, columns)
         for each in self._exposures.find(everyone):
             yield _Way(self._exposures.relations[each.relation], each.privilege, each.roles, each.columns)
-        yield from self._bypassing.get(data, {}).values()
 
     def _list_holders(self, data: Data) -> Iterator[tuple[_Way, RoleSet, str | None, RoleSet]]:
         """Yield each way with a role that has its privilege, the column that it has it on, and the logins."""

@@ -225,7 +225,7 @@ def _list_privilege_rows(
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
-        accepted = bypasses if held.kind in COVERS["table"] else {}
+        accepted = bypasses if held.kind in (*COVERS["table"], "function") else {}
         keys = [(held.role, TableName(held.schema or "", name), held.privilege) for name in names]
         for bypass, same in group_by(keys, accepted.get).items():
             privileges_by_name = privileges_by_key[_make_key(explanation)._replace(bypass=bypass)]

@@ -147,13 +147,14 @@ def note_accepted_bypasses(bypasses: Iterable[Bypass]) -> Iterator[Finding]:
 
 
 def index_accepted_bypasses(bypasses: Iterable[Bypass]) -> dict[tuple[str, TableName, str], str]:
-    """Return the restrictions that an entry lets roles bypass, by the holder, the relation and the privilege."""
+    """Return the restrictions that an entry lets roles bypass, by the holder, the object and the privilege."""
     tables: dict[tuple[str, TableName, str], dict[tuple[Limit, str], list[Way]]] = defaultdict(
         lambda: defaultdict(list)
     )
     for each in bypasses:
         for way in each.ways if each.status is Status.ACCEPTED else ():
-            tables[each.holder, get_table_name(way.relation), each.privilege][each.limit, each.hidden].append(way)
+            name = TableName(str(way.relation.key.schema), way.relation.item.label)
+            tables[each.holder, name, each.privilege][each.limit, each.hidden].append(way)
     return {
         key: "; ".join(
             sorted(name_restriction(*kind, (way.table.label for way in ways)) for kind, ways in each.items())

@@ -47,7 +47,7 @@ def list_definer_schemas(links: RowSources, state: Snapshot, policy: Policy) -> 
     }
 
 
-class _Callers:
+class Callers:
     """Determines who can call the routines, in one state of a database."""
 
     def __init__(self, grants: Grants, links: RowSources) -> None:
@@ -97,7 +97,7 @@ class DefinerFinder:
         self._grants = sides.after
         self._roles = sides.after.roles
         self._links = links
-        self._before, self._after = _Callers(sides.before, links), _Callers(sides.after, links)
+        self._before, self._after = Callers(sides.before, links), Callers(sides.after, links)
         self._restrictions = [each for each in restrictions if each.privilege == "SELECT"]
         self._find_readable = cache(self._search_readable)
         self._listed: set[tuple[Restriction, RoleSet, Status]] = set()

@@ -18,7 +18,7 @@ from ...model.object_links import ObjectLinks
 from ...model.policy import Policy
 from ..closing.openings import ACCESS_OPEN
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
-from .selection import find_slips, list_missing_objects, widen
+from .selection import ObjectIndex, find_slips, list_missing_objects, widen
 
 #: The maximum number of role and object pairs that get a problem each. More would not fit into a result.
 _MAX_SEPARATE_PROBLEMS = 250
@@ -55,16 +55,16 @@ def check_assertions(policy: Policy, access: PlannedAccess, links: ObjectLinks) 
         access: The access before and after the plan, including the objects of all schemas.
         links: The links between these objects.
     """
-    slips = [problem for assertion in policy.assertions for problem in find_slips(assertion, access.after)]
-    if slips:
+    index = ObjectIndex(access.after)
+    if slips := find_slips(policy.assertions, index):
         return AssertionFindings(tuple(slips), (), ())
 
     problems, missing = [], []
     for assertion in policy.assertions:
-        for selector, message in list_missing_objects(assertion, access.after):
+        for selector, message in list_missing_objects(assertion, index):
             message = f"{message}, so the assertion protects nothing"
             finding = Finding(assertion.source, message=message, hint=_MISSING_HINT, code=ACCESS_OPEN)
-            candidates = replace(policy, assertions=(replace(assertion, objects=widen(selector, access.after)),))
+            candidates = replace(policy, assertions=(replace(assertion, objects=widen(selector, index)),))
             found = find_violations(candidates, access.after, links, access.before) if access.changes else []
             if new := [each for each in found if each.new and each.roles]:
                 problems.append(replace(finding, message=f"{message}, and after the plan {new[0].fact}"))

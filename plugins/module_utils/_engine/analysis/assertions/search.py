@@ -26,7 +26,7 @@ from ...model.policy import Assertion, ObjectSelector
 from .delegations import Delegations
 from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath
-from .selection import covers, covers_kind, find_covered_kinds
+from .selection import ObjectIndex, covers, covers_kind, find_covered_kinds
 
 #: The statements that read or write a relation.
 _ACTIONS: Mapping[str, Sequence[str]] = {"read": ("SELECT",), "write": (*ROW_WRITES, "TRUNCATE")}
@@ -84,8 +84,9 @@ class PathFinder:
         self._holders = HolderLookup(access, links)
         self._delegations = Delegations(self._holders)
         self.graph = self._holders.graph
-        self._database = self.graph.select(_ALL_OBJECTS, ["database"])[0]
-        self._schemas = {schema.item.name: schema for schema in self.graph.select(_ALL_OBJECTS, ["schema"])}
+        self._index = ObjectIndex(access)
+        self._database = self._index.select(_ALL_OBJECTS, ["database"])[0]
+        self._schemas = {schema.item.name: schema for schema in self._index.select(_ALL_OBJECTS, ["schema"])}
 
     def find_paths(self, assertion: Assertion) -> list[PrivilegePath]:
         """Return the paths to the access that an assertion restricts, including those of allowed roles."""
@@ -125,7 +126,7 @@ class PathFinder:
         if self._state.server.version < 16:
             yield from self._holders.find_attribute_holders("createrole", f"{_TO_SUPERUSER} before PostgreSQL 16")
         yield from self._find_system_grants(FILE_WRITERS, _TO_SUPERUSER)
-        for parameter in self.graph.select(_ALL_OBJECTS, ["parameter"]):
+        for parameter in self._index.select(_ALL_OBJECTS, ["parameter"]):
             if parameter.item.name in _SERVER_PARAMETERS:
                 yield from self._holders.find_holders(parameter, ["ALTER SYSTEM"], _TO_SUPERUSER)
         for oid in sorted(self._links.event_triggers & self.graph.functions.keys()):
@@ -178,7 +179,7 @@ class PathFinder:
     def _list_protected(self, assertion: Assertion) -> Iterator[tuple[LocatedObject, str]]:
         """Yield the covered objects, and then the tables that hold their rows, each with the reason for a message."""
         tables = []
-        for located in self.graph.select(assertion.objects, find_covered_kinds(assertion.verb, assertion.objects)):
+        for located in self._index.select(assertion.objects, find_covered_kinds(assertion.verb, assertion.objects)):
             yield located, ""
             if located.key.kind == "table":
                 tables.append(located.item.oid)

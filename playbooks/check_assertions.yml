@@ -25,6 +25,9 @@
       ansible.builtin.assert:
         that: _pg_access_failures | length == 0
         fail_msg: "{{ _pg_access_failures }}"
-        success_msg: "All assertions passed ({{ _pg_access_checked.assertions }})."
+        success_msg: >-
+          {{ 'All assertions passed (%s).' % _pg_access_checked.assertions if not _pg_access_checked.unevaluated else
+             'Assertions with must need a server, and were not evaluated (%s). All others passed (%s).'
+             % (_pg_access_checked.unevaluated, _pg_access_checked.assertions) }}
       vars:
         _pg_access_failures: "{{ _pg_access_checked.failures }}"

@@ -39,7 +39,7 @@ RETURN = """
 _raw:
   description:
     - One dictionary, in which C(failures) lists the violations or the reasons why the manifest is invalid.
-    - Its C(assertions) is the number of assertions.
+    - Its C(assertions) is the number of evaluated assertions, and C(unevaluated) that of those which need a server.
   type: list
   elements: dict
 """
@@ -78,5 +78,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             return _answer([problem.text for problem in error.problems])
 
 
-def _answer(failures: list[str], assertions: int = 0) -> list[dict[str, Any]]:
-    return [{"failures": list(map(escape_commands, failures)), "assertions": assertions}]
+def _answer(failures: list[str], assertions: int = 0, unevaluated: int = 0) -> list[dict[str, Any]]:
+    return [{"failures": list(map(escape_commands, failures)), "assertions": assertions, "unevaluated": unevaluated}]

@@ -70,10 +70,17 @@ _VERSION = SUPPORTED_SERVERS[-1]
 
 
 class Evaluation(NamedTuple):
-    """A message for each violation that a manifest's own entries cause, and the number of its assertions."""
+    """The result of an offline check.
+
+    Attributes:
+        failures: A message for each violation that a manifest's own entries cause.
+        assertions: The number of evaluated assertions.
+        unevaluated: The number of assertions with ``must``, which need a server.
+    """
 
     failures: list[str]
     assertions: int
+    unevaluated: int
 
 
 def evaluate_assertions(
@@ -91,14 +98,16 @@ def evaluate_assertions(
     """
     if not databases:
         policy = compile_policy({"manifest": manifest})
-        return Evaluation(_evaluate(policy), len(policy.assertions))
+        return Evaluation(_evaluate(policy), len(policy.assertions), len(policy.requirements))
     policies = compile_cluster({"manifest": manifest, "databases": databases}, Secrets())
     cluster = ClusterManifest(policies)
     messages = []
     for key in cluster.keys:
         if not matches_any(key, excluded):
             messages += [f'database "{key}": {message}' for message in _evaluate(cluster.combine(key))]
-    return Evaluation(list(dict.fromkeys(messages)), sum(len(each.assertions) for each in policies.values()))
+    evaluated = sum(len(each.assertions) for each in policies.values())
+    unevaluated = sum(len(each.requirements) for each in policies.values())
+    return Evaluation(list(dict.fromkeys(messages)), evaluated, unevaluated)
 
 
 def _evaluate(policy: Policy) -> list[str]:
@@ -136,7 +145,7 @@ def _list_names(policy: Policy) -> Iterator[tuple[str, str | None]]:
         yield from itertools.product([schema.source], (schema.name, *schema.keep_owner))
     for grant in policy.grants:
         yield from itertools.product([grant.source], (grant.schema, grant.name, *grant.excepted, *grant.columns))
-    for assertion in policy.assertions:
+    for assertion in policy.all_assertions:
         for selector in (*assertion.objects, *assertion.allow):
             yield from itertools.product([assertion.source], (selector.schema, selector.name, *selector.excepted))
 

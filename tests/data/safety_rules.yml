@@ -627,6 +627,17 @@ refusals:
     near_misses:
       after a retirement: {sql: "GRANT readers TO team; GRANT team TO ann", manifest: {roles: [*ann], retirements: [{role: team}]}}
 
+  required access is lost:
+    code: assertion_failed
+    sql: GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers; GRANT readers TO team; GRANT team TO ann
+    manifest: {assertions: [{role: ann, must: read, object: {schema: s, name: t}}]}
+    names: [ann]
+    routes:
+      parent group: {manifest: {memberships: [{role: readers, members: [], exclusive: true}]}}
+      retirement: {manifest: {retirements: [{role: team}]}}
+    near_misses:
+      another source: {sql: GRANT readers TO ann, manifest: {retirements: [{role: team}]}}
+
   # The login chief is not the one that set up the case, so that it can depend on a group.
   admin login is locked out:
     code: self_protection

@@ -11,10 +11,19 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from ..model.object_id import ObjectId
 from .role_sets import RoleSet
 
 #: The obstacle code for row security without a permissive policy for a role and a command.
 NO_POLICY = "no_policy"
+
+
+class MissingGrant(NamedTuple):
+    """A privilege on a relation or function, which ``owner`` needs or, if that is None, the current user."""
+
+    privilege: str
+    object: ObjectId
+    owner: RoleSet | None = None
 
 
 class Obstacle(NamedTuple):
@@ -27,6 +36,7 @@ class Obstacle(NamedTuple):
         absolute: True if every statement fails. Otherwise the ordinary statement fails, but another one may work, such
             as a query that omits the view column that calls a function.
         raises: False if the statement succeeds and finds no rows.
+        missing: The privilege that would remove it, if a single one would.
     """
 
     code: str
@@ -34,6 +44,7 @@ class Obstacle(NamedTuple):
     roles: RoleSet
     absolute: bool = False
     raises: bool = True
+    missing: MissingGrant | None = None
 
 
 class AffectedRoles(NamedTuple):

@@ -21,7 +21,7 @@ from ..model.not_read import require
 from ..model.object_id import ObjectId
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
-from .obstacles import NO_POLICY, Obstacle
+from .obstacles import NO_POLICY, MissingGrant, Obstacle
 from .policies import CLAUSES, PolicyClause, list_policy_clauses
 from .role_sets import IMMEDIATE, RoleSet
 from .view_access import ViewAccess
@@ -91,7 +91,8 @@ class Prerequisites:
             return
         permitted = self._grants.find_granted(IMMEDIATE, function.group, "EXECUTE")
         message = f"no EXECUTE on {function.label}, which {caller} calls"
-        yield Obstacle("missing_execute", message, self.lookup.find_failing(permitted, None))
+        missing = MissingGrant("EXECUTE", ObjectId.function(oid))
+        yield Obstacle("missing_execute", message, self.lookup.find_failing(permitted, None), missing=missing)
         yield from self.check_function(function)
 
     def _check_body(self, function: LocatedObject) -> Iterator[Obstacle]:
@@ -102,7 +103,8 @@ class Prerequisites:
                     yield obstacle
                 elif obstacle.roles & owner:
                     message = f"{function.label} fails for its owner {self._roles.get_name(owner)}: {obstacle.message}"
-                    yield Obstacle("owner_lacks_privilege", message, self._roles.all)
+                    missing = obstacle.missing and obstacle.missing._replace(owner=obstacle.missing.owner or owner)
+                    yield Obstacle("owner_lacks_privilege", message, self._roles.all, missing=missing)
 
     def _check_table(self, table: LocatedObject, privilege: str, view_owner: RoleSet | None) -> Iterator[Obstacle]:
         yield from self.check_calls(table, privilege)
@@ -163,11 +165,12 @@ class Prerequisites:
             permitted = self.lookup.find_permitted(IMMEDIATE, relation, "SELECT", columns)
             failing = self.lookup.find_failing(permitted, view_owner)
             message = f"no SELECT on {relation.label}, which {caller} reads"
+            missing = MissingGrant("SELECT", ObjectId.relation(oid), view_owner)
             if view_owner is None:
-                yield Obstacle("missing_privilege", message, failing)
+                yield Obstacle("missing_privilege", message, failing, missing=missing)
             else:
                 owner = self._roles.get_name(view_owner)
-                yield Obstacle("owner_lacks_privilege", f"view owner {owner} has {message}", failing)
+                yield Obstacle("owner_lacks_privilege", f"view owner {owner} has {message}", failing, missing=missing)
             for obstacle in self.check_relation(relation, "SELECT", view_owner=view_owner):
                 if obstacle.raises:
                     yield obstacle

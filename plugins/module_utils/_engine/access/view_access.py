@@ -12,9 +12,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
 from ..model.not_read import require
+from ..model.object_id import ObjectId
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
-from .obstacles import Obstacle, measure_impact
+from .obstacles import MissingGrant, Obstacle, measure_impact
 from .role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 
 #: The bit of each command in the result of pg_relation_is_updatable().
@@ -94,13 +95,14 @@ class ViewAccess:
             permitted = self._lookup.find_permitted(IMMEDIATE, source, privilege, columns)
 
         failing = self._lookup.find_failing(permitted, owner)
+        missing = MissingGrant(privilege, ObjectId.relation(oid), owner)
         if failing and owner is None:
             message = f"no {privilege} on {source.label}, which security_invoker view {view.label} uses"
-            yield Obstacle("missing_privilege", message, failing, absolute=True)
+            yield Obstacle("missing_privilege", message, failing, absolute=True, missing=missing)
         elif failing:
             name = self._roles.get_name(view.group.owner)
             message = f"{name}, the owner of view {view.label}, has no {privilege} on {source.label}"
-            yield Obstacle("owner_lacks_privilege", message, failing, absolute=True)
+            yield Obstacle("owner_lacks_privilege", message, failing, absolute=True, missing=missing)
         yield from self._prerequisites.check_relation(source, privilege, level, owner)
 
 

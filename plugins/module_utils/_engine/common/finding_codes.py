@@ -52,7 +52,8 @@ _WARNINGS: Mapping[str, Consequence] = {
     ),
     "assertion_failed": _fails_both(
         "an assertion does not hold",
-        "Remove the access that violates the assertion, or exempt it with allow or object.except.",
+        "Remove the access that violates the assertion, or exempt it with allow or object.except. "
+        "For must, follow the hint of each warning.",
     ),
     "access_open": _fails_both(
         "a restriction in the manifest is not in effect", "Make one of the edits in the hint of each warning about it."
@@ -88,6 +89,8 @@ _WARNINGS: Mapping[str, Consequence] = {
     "admin_password_changed": PASSES,
     "advisory_lock_skipped": PASSES,
     "apply_would_stop": PASSES,
+    "assertion_expires": PASSES,
+    "assertion_row_security": PASSES,
     "attributes_omitted": PASSES,
     "bypass_accepted": PASSES,
     "cannot_connect": PASSES,

@@ -188,6 +188,14 @@ ASSERTED_PRIVILEGES: Mapping[str, Mapping[str, tuple[str, ...]]] = {
     "row_security": {"table": ("SELECT", *ROW_WRITES)},
 }
 
+#: The kinds that each verb of ``must`` covers, each with the privileges that a role needs on them.
+REQUIRED_PRIVILEGES: Mapping[str, Mapping[str, tuple[str, ...]]] = {
+    "read": dict.fromkeys((*COVERS["table"], "sequence"), ("SELECT",)),
+    "write": dict.fromkeys(("table", "view"), ROW_WRITES),
+    "execute": {"function": ("EXECUTE",)},
+    "connect": {"database": ("CONNECT",)},
+}
+
 #: The schema of the state store. A manifest cannot manage it.
 STORE_SCHEMA = "role_reconcile"
 

@@ -12,7 +12,8 @@ import re
 from collections.abc import Collection
 
 from ..common.formatting import show_value
-from ..common.privileges import ASSERTED_PRIVILEGES, COVERS, is_system_schema
+from ..common.patterns import is_pattern
+from ..common.privileges import ASSERTED_PRIVILEGES, COVERS, REQUIRED_PRIVILEGES, is_system_schema
 from ..validation.fields import Fields
 from ..validation.report import Report
 from .object_names import check_excepted_routines
@@ -35,11 +36,9 @@ def check_assertion_objects(report: Report, fields: Fields, verb: str) -> None:
                 "To restrict CREATE alone, grant it with exclusive: true."
             )
             report.add(target.path_of("type"), "the type database would not cover the objects in the database", hint)
-        for item in target.items("schema"):
-            if is_system_schema(item.value):
-                message = f"assertions do not cover the system schema {show_value(item.value)}"
-                hint = "Remove it. To restrict a privilege on a system object, grant it with exclusive: true."
-                report.add(item.path, message, hint)
+        _check_schemas(
+            report, target, "Remove it. To restrict a privilege on a system object, grant it with exclusive: true."
+        )
 
     for target in fields.elements("allow"):
         if verb == "row_security":
@@ -47,6 +46,25 @@ def check_assertion_objects(report: Report, fields: Fields, verb: str) -> None:
             report.add(target.path, "is not allowed with tables_have, which follows no function or view", hint)
         else:
             _check_selector(report, target, "allow", _ALLOWABLE_KINDS)
+
+
+def check_required_objects(report: Report, fields: Fields, verb: str) -> None:
+    """Report the keys of an otherwise valid assertion with ``must`` that select nothing that its verb covers."""
+    for target in fields.elements("object"):
+        _check_selector(report, target, f"must: {verb}", REQUIRED_PRIVILEGES[verb])
+        _check_schemas(report, target, "Remove it.")
+        names = target.elements("name")
+        if verb == "write" and "view" in target.elements("type") and (not names or any(map(is_pattern, names))):
+            hint = "List the views under name, without wildcards."
+            report.add(target.path_of("type"), "must: write covers a view only by its name", hint)
+    for target in fields.elements("allow"):
+        report.add(target.path, "is not allowed with must", "To leave out an object, list it under object.except.")
+
+
+def _check_schemas(report: Report, target: Fields, hint: str) -> None:
+    for item in target.items("schema"):
+        if is_system_schema(item.value):
+            report.add(item.path, f"assertions do not cover the system schema {show_value(item.value)}", hint)
 
 
 def _check_selector(report: Report, target: Fields, subject: str, kinds: Collection[str]) -> None:

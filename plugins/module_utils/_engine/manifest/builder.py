@@ -35,11 +35,12 @@ from ..model.policy import (
     DirectoryGroup,
     GrantEntry,
     ObjectSelector,
+    Requirement,
     TemporaryAccessPolicy,
 )
 from ..validation.database_owner import merge_database_owners
 from ..validation.fields import Fields, Item
-from .assertion_objects import check_assertion_objects
+from .assertion_objects import check_assertion_objects, check_required_objects
 from .declarations import Binding, EntryCollector, Profile, SourcedValue
 from .limits import measure_sections
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
@@ -47,10 +48,17 @@ from .privilege_reader import PrivilegeReader
 from .spec_roles import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
 from .spec_shared import UNCHANGED
 
-_ASSERTION_VERB_KEYS = ("may", "is", "may_not", "tables_have")
+_ASSERTION_VERB_KEYS = ("may", "is", "may_not", "must", "tables_have")
 
 #: The valid combinations of keys in an assertion.
-_ASSERTION_FORMS = ({"only", "may"}, {"only", "is"}, {"role", "may_not"}, {"tables_have"}, {"only", "tables_have"})
+_ASSERTION_FORMS = (
+    {"only", "may"},
+    {"only", "is"},
+    {"role", "may_not"},
+    {"role", "must"},
+    {"tables_have"},
+    {"only", "tables_have"},
+)
 
 
 class Builder:
@@ -412,7 +420,7 @@ class Builder:
         keys = {key for key in ("only", "role", *_ASSERTION_VERB_KEYS) if not fields.is_omitted(key)}
         if keys not in _ASSERTION_FORMS:
             message = f"invalid combination of keys in an assertion: {', '.join(sorted(keys)) or 'none'}"
-            hint = "Use only with may, only with is, role with may_not, or tables_have."
+            hint = "Use only with may, only with is, role with may_not, role with must, or tables_have."
             self._report.add(fields.path, message, hint)
             return
 
@@ -425,6 +433,13 @@ class Builder:
         role = self.read_role_name(fields, "role")
         if fields.invalid:
             return
+        objects = _read_selectors(fields.elements("object")) or (ObjectSelector(),)
+        if_exists = bool(fields["if_exists"])
+        if "must" in keys:
+            check_required_objects(self._report, fields, fields["must"])
+            requirement = Requirement(fields.path, fields["must"], role=str(role), objects=objects, if_exists=if_exists)
+            self._declared.requirements.append(requirement)
+            return
         # Every valid form has exactly one of these keys.
         (verb_key,) = keys.intersection(_ASSERTION_VERB_KEYS)
         check_assertion_objects(self._report, fields, fields[verb_key])
@@ -433,10 +448,10 @@ class Builder:
             verb=fields[verb_key],
             only=tuple(allowed_roles),
             role=role,
-            objects=_read_selectors(fields.elements("object")) or (ObjectSelector(),),
+            objects=objects,
             allow=_read_selectors(fields.elements("allow")),
             expiries=tuple(expiries),
-            if_exists=bool(fields["if_exists"]),
+            if_exists=if_exists,
         )
         self._declared.assertions.append(assertion)
 

@@ -75,6 +75,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         claims=tuple(declared.claims),
         retirements=declared.retirements,
         assertions=tuple(declared.assertions),
+        requirements=tuple(declared.requirements),
         ignore_roles=declared.ignore_roles,
         ignore_schemas=declared.ignore_schemas,
         complete=declared.complete,

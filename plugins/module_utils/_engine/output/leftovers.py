@@ -87,7 +87,7 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
 
 def list_open_access_lines(open_access: Sequence[Finding], policy: Policy) -> list[EventLine]:
     """Return a line for the closing entries that access contradicts, and one for the assertions that lack an object."""
-    assertions = {assertion.source for assertion in policy.assertions}
+    assertions = {assertion.source for assertion in policy.all_assertions}
     lines = []
     for is_assertion, findings in group_by(open_access, lambda each: each.path in assertions).items():
         entries = join_names(sorted({str(each.path) for each in findings}), most=_MAX_IN_ERROR)

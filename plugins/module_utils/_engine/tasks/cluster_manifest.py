@@ -134,6 +134,7 @@ class ClusterManifest:
             claims=tuple(claim for each in policies for claim in each.claims if is_included(*claim[:2])),
             # Assertions are evaluated in each database. Without any, a new superuser must still be noticed.
             assertions=() if databases else on_superusers,
+            requirements=(),
             ignore_roles=tuple(dict.fromkeys(pattern for each in policies for pattern in each.ignore_roles)),
             formats={prefix: name for each in policies for prefix, name in each.formats.items()},
             databases=(),
@@ -174,6 +175,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         claims=policy.claims + other.claims,
         formats={**policy.formats, **other.formats},
         assertions=policy.assertions + other.assertions,
+        requirements=policy.requirements + other.requirements,
         ignore_roles=policy.ignore_roles + other.ignore_roles,
         ignore_schemas=policy.ignore_schemas + other.ignore_schemas,
         databases=policy.databases + other.databases,

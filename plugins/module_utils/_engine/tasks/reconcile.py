@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..catalog.databases import list_databases, list_undeclared
+from ..analysis.guards.limits import check_member_removals
 from ..common.display_names import pluralize
 from ..common.escaping import escape_invisible
 from ..common.failure import Cause, Failure, as_failure
@@ -186,10 +187,21 @@ class ReconcileTask(WritingTask):
             run.warn_if_empty(db)
             run.render(db, store, goal, outcome)
 
+    def _is_held_by_must(self, failure: Failure) -> bool:
+        """Return whether only assertions with ``must`` keep a plan's removals of members from being applied."""
+        sources = {each.source for policy in self.request.policies.values() for each in policy.requirements}
+        reasons = {(problem.code, problem.path in sources) for problem in failure.problems}
+        outcome = self.runs[0].planned
+        if reasons != {("assertion_failed", True)} or self.params["plan"] is not None or outcome is None:
+            return False
+        # A refused plan has not reached the limit that protects against an incomplete directory.
+        limit = self.runs[0].options.guards.max_member_removals
+        return not check_member_removals(outcome.plan, outcome.snapshot, outcome.desired, limit)
+
     def _remove_access_despite(self, failure: Failure) -> None:
         """After a failed apply, still disable removed directory users or revoke expired access."""
         first = self.runs[0]
-        if {problem.code for problem in failure.problems} == {"unsafe_plan"}:
+        if {problem.code for problem in failure.problems} == {"unsafe_plan"} or self._is_held_by_must(failure):
             first.disable_removed_users()
         elif first.only_revokes and first.result is None and failure.code != MANIFEST_INVALID:
             # The owner of login_db can make it unreachable, which must not prolong access anywhere else.

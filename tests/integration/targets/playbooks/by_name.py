@@ -75,6 +75,9 @@ def check_assertions(sandbox: Sandbox) -> None:
     sandbox.write("shop.yml", grant.replace("etl", "web") + assertion)
     assert "All assertions passed (1)." in sandbox.play(Path(f"{NAME}.check_assertions"), *words).output
 
+    sandbox.write("shop.yml", "assertions: [{role: web, must: read}]\n")
+    assert "must need a server" in sandbox.play(Path(f"{NAME}.check_assertions"), *words).output
+
 
 if __name__ == "__main__":
     main()

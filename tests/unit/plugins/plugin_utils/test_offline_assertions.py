@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.pg_access.reconcile.plugins.filter.filters import failed_assertions
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 MANIFEST = """
 schemas: [{name: "tenant_*", owner: t_owner}, {name: billing, owner: app_owner}]
@@ -32,6 +33,16 @@ def test_manifest_that_satisfies_its_assertions() -> None:
         evaluate("assertions: [{only: writer, may: write, object: {schema: billing}}, {role: etl, may_not: read}]")
         == []
     )
+
+
+def test_must_is_counted_but_needs_a_server() -> None:
+    assert evaluate("assertions: [{role: etl, must: read}]") == []
+    assertions = [
+        {"role": "etl", "must": "read"},
+        {"role": "etl", "must": "connect"},
+        {"role": "etl", "may_not": "write"},
+    ]
+    assert evaluate_assertions([{"assertions": assertions}]) == ([], 1, 2)
 
 
 def test_violating_entries_are_named() -> None:

@@ -25,7 +25,7 @@ _MAX_SEPARATE_PROBLEMS = 250
 
 
 _NEW_HINT = "The plan introduces this access. Correct the manifest or the assertion."
-_MISSING_HINT = (
+MISSING_HINT = (
     "Correct the name, or delete it if the object was dropped. If it is yet to be created, or exists only in other "
     "databases, set if_exists: true on the assertion."
 )
@@ -63,7 +63,7 @@ def check_assertions(policy: Policy, access: PlannedAccess, links: ObjectLinks) 
     for assertion in policy.assertions:
         for selector, message in list_missing_objects(assertion, index):
             message = f"{message}, so the assertion protects nothing"
-            finding = Finding(assertion.source, message=message, hint=_MISSING_HINT, code=ACCESS_OPEN)
+            finding = Finding(assertion.source, message=message, hint=MISSING_HINT, code=ACCESS_OPEN)
             candidates = replace(policy, assertions=(replace(assertion, objects=widen(selector, index)),))
             found = find_violations(candidates, access.after, links, access.before) if access.changes else []
             if new := [each for each in found if each.new and each.roles]:

@@ -117,7 +117,7 @@ def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[Fi
 def _warn_about_namesake(decision: Decision, status: StoreStatus) -> list[Finding]:
     """Warn about a schema that only has the store's name. ``complete`` and assertions skip it, so it is drift."""
     desired, state = decision.desired, decision.prepared
-    if not ((desired.complete or desired.assertions) and desired.part.has_local_objects):
+    if not ((desired.complete or desired.all_assertions) and desired.part.has_local_objects):
         return []
     is_store = state.server.database == status.database and status.owners <= status.trusted
     if is_store or state.schema_named(STORE_SCHEMA) is None:

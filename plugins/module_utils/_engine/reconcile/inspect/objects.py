@@ -104,7 +104,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         databases = read_cluster(connection, wanted_databases).databases
         snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
 
-    if desired.assertions and snapshot.extension_schemas is NOT_READ:
+    if desired.all_assertions and snapshot.extension_schemas is NOT_READ:
         snapshot = add_extension_schemas(connection, snapshot)
 
     scope = compute_scope(desired, snapshot.server.database)
@@ -191,7 +191,8 @@ def _await_first_migration(desired: DesiredState) -> DesiredState:
     """Skip the missing objects of a new or empty database. Nothing can create them before the database exists."""
     grants = [entry if entry.kind in SHARED_KINDS else replace(entry, if_exists=True) for entry in desired.grants]
     assertions = [replace(assertion, if_exists=True) for assertion in desired.assertions]
-    return replace(desired, grants=tuple(grants), assertions=tuple(assertions))
+    requirements = [replace(requirement, if_exists=True) for requirement in desired.requirements]
+    return replace(desired, grants=tuple(grants), assertions=tuple(assertions), requirements=tuple(requirements))
 
 
 def _list_databases(policy: Policy) -> set[str]:

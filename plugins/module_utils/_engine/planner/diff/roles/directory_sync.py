@@ -90,6 +90,8 @@ class DirectorySync:
             # These change nothing, but stop the plan if a new membership violates them.
             grants=tuple(_select_closing_entries(whole.grants, joining)),
             assertions=tuple(replace(each, if_exists=True) for each in whole.assertions) if joining else (),
+            # These only cause warnings.
+            requirements=whole.requirements if leavers or withdrawn else (),
             ignore_roles=whole.ignore_roles,
             line_numbers=whole.line_numbers,
             warnings=whole.warnings,

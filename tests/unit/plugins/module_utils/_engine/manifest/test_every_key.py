@@ -55,6 +55,7 @@ MANIFEST: dict[str, Any] = {
     "assertions": [
         {"only": [{"name": "app"}], "may": "read", "object": dict(TABLES), "allow": [{**TABLES, "type": "view"}]},
         {"role": "app", "may_not": "write"},
+        {"role": "app", "must": "read"},
         {"only": ["app"], "is": "superuser"},
         {"only": ["app"], "tables_have": "row_security"},
     ],

@@ -34,9 +34,12 @@ def describe(result: Result) -> str:
 
 
 def in_cluster(db: Database, manifest: dict[str, Any]) -> dict[str, Any]:
-    """Return the options that run a manifest with the databases option."""
+    """Return the options that run a manifest in two parts, which a pattern brings about."""
     shared = {key: value for key, value in manifest.items() if key in ("roles", "memberships")}
-    return {"manifest": shared, "databases": {db.name: {key: manifest[key] for key in manifest.keys() - shared.keys()}}}
+    return {
+        "manifest": shared,
+        "databases": {f"{db.name}*": {key: manifest[key] for key in manifest.keys() - shared.keys()}},
+    }
 
 
 @pytest.mark.smoke

@@ -54,6 +54,7 @@ class World:
             for _grant in range(3):
                 self.grant("USAGE", "schema", None, schema)
             self.add_function(schema)
+        for schema in SCHEMAS:
             for name in ("a", "b", "c"):
                 self.add_table(schema, name)
         for number in range(3):
@@ -163,7 +164,7 @@ def test_verdicts_agree_with_real_attempts(db: Database, admin_login: AdminLogin
 
     before = world.find_working()
     result = db.reconcile({"assertions": assertions}, **admin)
-    assert not (result.failed or result.changed or result.truncated), result
+    assert not (result.failed or result.changed or result.get("truncated")), result
     assert find_failed(result.findings) == world.find_unusable(before)
 
     entries, revokes = zip(*random.sample(world.revocable, 5))

@@ -20,6 +20,9 @@ from typing import Any, NoReturn
 from unittest import mock
 
 import psycopg
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.assertions.joining import (
+    JoiningFilter,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions, visits
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection as connecting
@@ -97,6 +100,16 @@ def limit_rollback_wait(seconds: int) -> None:
 
 def limit_termination_wait(seconds: int) -> None:
     _replace(termination, "EXIT_TIMEOUT", seconds)
+
+
+# Shortcuts
+
+
+def evaluate_every_assertion_for_every_group() -> None:
+    def select(self: Any, *_arguments: object) -> tuple[Any, ...]:
+        return tuple(footprint.assertion for footprint in self._footprints)
+
+    _replace(JoiningFilter, "select", select)
 
 
 # Bugs

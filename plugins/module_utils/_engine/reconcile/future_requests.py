@@ -16,6 +16,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from typing import TYPE_CHECKING
 
 from ..access.authentication import find_authentication_changes, list_deciding_groups
 from ..access.effective import EffectiveAccess
@@ -58,6 +59,9 @@ from .temporary_access import (
     warn_about_closed_databases,
 )
 from .validate.assessment import read_authentication_rules
+
+if TYPE_CHECKING:
+    from ..analysis.assertions.joining import JoiningFilter
 
 
 def warn_about_future_requests(
@@ -130,6 +134,7 @@ class _FutureRequests:
         self._db = db
         self._proposal = proposal
         self._access = access
+        self._joining_filter: JoiningFilter | None = None
         self._covered = covered
         self._granted = granted
         self._part = proposal.decision.desired.part
@@ -260,7 +265,9 @@ class _FutureRequests:
         desired = self._proposal.decision.desired
         if self._access is None or not desired.assertions:
             return
-        additions = plan_memberships(group, members, self._state)
+        granted = [self._state.roles[oid].name for oid in self._granted[group]]
+        assertions = self._get_joining_filter(self._access.after).select(group, granted, members)
+        additions = plan_memberships(group, members, self._state) if assertions else []
         if not additions:
             return
         from ..analysis.assertions.evaluate import NAMES_PER_MESSAGE, find_violations
@@ -268,11 +275,18 @@ class _FutureRequests:
         before = self._access.after
         joined = EffectiveAccess(predict(before.state, additions), before.roles.names)
         hint = "Remove that access from the group, or allow it in the assertion."
-        for violation in find_violations(desired, joined, self._object_links, before):
+        for violation in find_violations(replace(desired, assertions=assertions), joined, self._object_links, before):
             if violation.new:
                 first, *_others = violation.split(NAMES_PER_MESSAGE)
                 message = f"{first.message} ({violation.assertion.source})"
                 yield Finding(message=message, hint=hint, roles=violation.roles, objects=violation.objects)
+
+    def _get_joining_filter(self, access: EffectiveAccess) -> JoiningFilter:
+        if self._joining_filter is None:
+            from ..analysis.assertions.joining import JoiningFilter
+
+            self._joining_filter = JoiningFilter(self._proposal.decision.desired.assertions, access, self._object_links)
+        return self._joining_filter
 
     @cached_property
     def _object_links(self) -> ObjectLinks:

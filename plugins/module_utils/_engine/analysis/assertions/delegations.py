@@ -53,15 +53,20 @@ class _Delegation(NamedTuple):
 
 
 class Delegations:
-    """The mechanisms that let roles act as other roles, on one side of a plan."""
+    """The mechanisms that let roles act as other roles, on one side of a plan.
+
+    Attributes:
+        key_creators: The roles that can create a foreign key.
+        trigger_creators: The roles that can create a trigger.
+    """
 
     def __init__(self, holders: HolderLookup) -> None:
         self._holders = holders
         self._graph = holders.graph
         self._links = holders.links
         self._state = holders.access.state
-        self._key_creators = _find_foreign_key_creators(holders.access)
-        self._trigger_creators = self._key_creators | _find_trigger_creators(holders.access)
+        self.key_creators = _find_foreign_key_creators(holders.access)
+        self.trigger_creators = self.key_creators | _find_trigger_creators(holders.access)
 
         self._triggers_by_function: dict[int, list[TriggerCall]] = defaultdict(list)
         for trigger in self._links.triggers:
@@ -75,6 +80,7 @@ class Delegations:
         self._add_materialized_views()
         if self._state.server.version >= 16:
             self._add_password_changes()
+        self._impersonated: RoleSet = sum(self._by_role)
 
     def follow(self, assertion: Assertion, paths: Iterable[PrivilegePath]) -> list[PrivilegePath]:
         """Return the paths that allow acting as a role that can use one of ``paths``, transitively."""
@@ -86,7 +92,7 @@ class Delegations:
         while reached & ~visited:
             pending = reached & ~visited
             visited = reached
-            for role in split_roles(pending):
+            for role in split_roles(pending & self._impersonated):
                 for path in self._find_paths_to(role, assertion):
                     reached |= path.roles
                     delegated.append(path)
@@ -130,7 +136,7 @@ class Delegations:
         for path in self._holders.find_holders(function, ["EXECUTE"]):
             if oid in require(self._state.code_use).trigger_functions:
                 # A trigger function cannot be called directly, but it can be attached to a temporary table.
-                yield replace(path, roles=path.roles & self._trigger_creators)
+                yield replace(path, roles=path.roles & self.trigger_creators)
             else:
                 yield path
         yield from self._holders.find_aggregate_users(function, allow=())
@@ -167,7 +173,7 @@ class Delegations:
         if table.key.kind == "table":
             # Foreign keys are checked as the owner, which can call a cast that the key's creator defines.
             for path in self._holders.find_holders(table, ["REFERENCES"]):
-                yield replace(path, roles=path.roles & self._key_creators)
+                yield replace(path, roles=path.roles & self.key_creators)
         # An index on a partitioned table is built as the owner of each partition.
         for parent in self._graph.parents.get(table.item.oid, ()):
             yield from self._holders.find_owner(parent, f"the parent of {table.label}")

@@ -74,6 +74,11 @@ class PathFinder:
     Args:
         access: The effective access, including the objects of all schemas.
         links: The links between the objects.
+
+    Attributes:
+        holders: The holders of privileges and attributes.
+        delegations: The mechanisms that let roles act as other roles.
+        graph: The objects.
     """
 
     def __init__(self, access: EffectiveAccess, links: ObjectLinks) -> None:
@@ -81,9 +86,9 @@ class PathFinder:
         self._state = access.state
         self._bits = access.roles.bits
         self._links = links
-        self._holders = HolderLookup(access, links)
-        self._delegations = Delegations(self._holders)
-        self.graph = self._holders.graph
+        self.holders = HolderLookup(access, links)
+        self.delegations = Delegations(self.holders)
+        self.graph = self.holders.graph
         self._index = ObjectIndex(access)
         self._database = self._index.select(_ALL_OBJECTS, ["database"])[0]
         self._schemas = {schema.item.name: schema for schema in self._index.select(_ALL_OBJECTS, ["schema"])}
@@ -96,9 +101,9 @@ class PathFinder:
         paths.extend(self._find_future_paths(assertion))
         paths.extend(self._find_superuser_paths())
         if assertion.verb == "read":
-            paths.extend(self._holders.find_attribute_holders("replication", "which exposes all data"))
+            paths.extend(self.holders.find_attribute_holders("replication", "which exposes all data"))
             paths.extend(self._find_system_grants(DATA_READERS, "which exposes the data of other tables"))
-        paths.extend(self._delegations.follow(assertion, paths))
+        paths.extend(self.delegations.follow(assertion, paths))
         if assertion.verb == "connect":
             # Any other path requires a connection to this database in the first place.
             return [path for path in paths if path.cluster_wide]
@@ -111,7 +116,7 @@ class PathFinder:
         service = self._state.service
         for role in self._state.roles.values():
             holder = self._bits[role.oid]
-            members = self._holders.find_members(holder)
+            members = self.holders.find_members(holder)
             if role.superuser:
                 yield PrivilegePath(holder, holder, "is a superuser", cluster_wide=True)
                 # A member without the SET option can still replace the superuser's functions.
@@ -124,13 +129,13 @@ class PathFinder:
                 yield PrivilegePath(members, holder, claim, reason=_TO_SUPERUSER, cluster_wide=True)
 
         if self._state.server.version < 16:
-            yield from self._holders.find_attribute_holders("createrole", f"{_TO_SUPERUSER} before PostgreSQL 16")
+            yield from self.holders.find_attribute_holders("createrole", f"{_TO_SUPERUSER} before PostgreSQL 16")
         yield from self._find_system_grants(FILE_WRITERS, _TO_SUPERUSER)
         for parameter in self._index.select(_ALL_OBJECTS, ["parameter"]):
             if parameter.item.name in _SERVER_PARAMETERS:
-                yield from self._holders.find_holders(parameter, ["ALTER SYSTEM"], _TO_SUPERUSER)
+                yield from self.holders.find_holders(parameter, ["ALTER SYSTEM"], _TO_SUPERUSER)
         for oid in sorted(self._links.event_triggers & self.graph.functions.keys()):
-            yield from self._holders.find_owner(self.graph.functions[oid], "which an event trigger runs as a superuser")
+            yield from self.holders.find_owner(self.graph.functions[oid], "which an event trigger runs as a superuser")
 
     def _find_system_grants(self, names: Sequence[str], reason: str) -> Iterator[PrivilegePath]:
         """Yield the holders of privileges on the named objects in pg_catalog."""
@@ -139,7 +144,7 @@ class PathFinder:
         for located in (*self.graph.functions.values(), *self.graph.relations.values()):
             if located.key.schema == "pg_catalog" and located.item.name in names:
                 inspected.add(located.item.name)
-                yield from self._holders.find_holders(located, ("SELECT", "EXECUTE"), reason)
+                yield from self.holders.find_holders(located, ("SELECT", "EXECUTE"), reason)
 
         for grant in self._links.system_grants:
             holder = self._bits.get(grant.grantee, 0)
@@ -148,15 +153,15 @@ class PathFinder:
             claim = f"has {grant.privilege} on pg_catalog.{grant.name}"
             if grant.arguments is not None:
                 claim += f"({grant.arguments})"
-            yield PrivilegePath(self._holders.find_members(holder), holder, claim, reason=reason)
+            yield PrivilegePath(self.holders.find_members(holder), holder, claim, reason=reason)
 
     def _find_row_security_bypasses(self, assertion: Assertion) -> Iterator[PrivilegePath]:
         """Yield the roles that can act as a role with BYPASSRLS and a privilege on a covered table."""
         paths: list[PrivilegePath] = []
         for table in self.graph.select_for_row_security(assertion.objects):
-            paths.extend(self._holders.find_holders(table, ASSERTED_PRIVILEGES["row_security"]["table"]))
-        for bypass in self._holders.find_attribute_holders("bypassrls"):
-            reason = f'where "{self._holders.get_name(bypass.holder)}" bypasses row security with BYPASSRLS'
+            paths.extend(self.holders.find_holders(table, ASSERTED_PRIVILEGES["row_security"]["table"]))
+        for bypass in self.holders.find_attribute_holders("bypassrls"):
+            reason = f'where "{self.holders.get_name(bypass.holder)}" bypasses row security with BYPASSRLS'
             for path in paths:
                 if path.roles & bypass.holder:
                     yield replace(path, roles=bypass.roles, holder=bypass.holder, reason=reason)
@@ -168,9 +173,9 @@ class PathFinder:
         for located, reason in self._list_protected(assertion):
             protected.append(located)
             privileges = ASSERTED_PRIVILEGES[assertion.verb][located.key.kind]
-            yield from self._holders.find_holders(located, privileges, reason)
+            yield from self.holders.find_holders(located, privileges, reason)
             if assertion.verb == "execute":
-                yield from self._holders.find_aggregate_users(located, assertion.allow)
+                yield from self.holders.find_aggregate_users(located, assertion.allow)
         if assertion.verb in ("write", "own"):
             yield from self._find_container_owners(protected)
         relations = [located.item.oid for located in protected if located.key.kind in RELATION_KINDS]
@@ -193,9 +198,9 @@ class PathFinder:
         reason = "which allows dropping its objects"
         schemas = {located.key.schema for located in objects if located.key.schema is not None}
         for name in sorted(schemas):
-            yield from self._holders.find_owner(self._schemas[name], reason)
+            yield from self.holders.find_owner(self._schemas[name], reason)
         if schemas and not any(located.key.kind == "database" for located in objects):
-            yield from self._holders.find_owner(self._database, reason)
+            yield from self.holders.find_owner(self._database, reason)
 
     def _find_indirect_paths(self, assertion: Assertion, relations: Sequence[int]) -> Iterator[PrivilegePath]:
         """Yield the paths to relations through other relations, and through the code on which any of them depend."""
@@ -209,9 +214,9 @@ class PathFinder:
             oid, action = cause.operation
             involved.append(oid)
             if cause.sufficient:
-                yield from self._holders.find_holders(self.graph.relations[oid], (action, "TRIGGER"), cause.reason)
+                yield from self.holders.find_holders(self.graph.relations[oid], (action, "TRIGGER"), cause.reason)
         for oid in dict.fromkeys(involved):
-            yield from self._holders.find_dependency_owners(self.graph.relations[oid])
+            yield from self.holders.find_dependency_owners(self.graph.relations[oid])
 
     # ---- future objects
 
@@ -229,12 +234,12 @@ class PathFinder:
         creator = self._bits.get(row.owner, 0)
         noun = row.kind.replace("_", " ")
         for location in self._find_future_locations(row, kind, assertion.objects):
-            objects = f'future {noun}s{location} (created by "{self._holders.get_name(creator)}")'
+            objects = f'future {noun}s{location} (created by "{self.holders.get_name(creator)}")'
             for entry in entries:
                 holder = self._bits.get(entry.grantee, 0)
                 if holder != creator:
                     claim = f"has {entry.privilege} on {objects}"
-                    yield PrivilegePath(self._holders.find_members(holder), holder, claim)
+                    yield PrivilegePath(self.holders.find_members(holder), holder, claim)
 
     def _find_future_locations(self, row: DefaultAcl, kind: str, selectors: Sequence[ObjectSelector]) -> Iterator[str]:
         """Yield each location where the row's owner can create covered objects, as a suffix such as " in sales"."""

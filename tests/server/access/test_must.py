@@ -148,7 +148,8 @@ def test_access_can_move_between_sources(db: Database, admin: dict[str, Any]) ->
     grouped = {**direct, "roles": [{**ANN, "member_of": "editors"}, {"name": "editors"}]}
     grouped["grants"] = [select_entry("editors", "t")]
     db.converge(direct, **admin)
-    assert not list_failed(db.converge(**in_cluster(db, grouped), **admin))
+    moved = db.reconcile(**in_cluster(db, grouped), **admin)
+    assert moved.changed and not (moved.failed or list_failed(moved)), moved
     # The cluster part would end the membership before the database's part grants the table.
     db.fails(code="assertion_failed", **in_cluster(db, direct), **admin)
     assert not list_failed(db.converge(direct, **admin))

@@ -50,7 +50,7 @@ def find_gaps(requirement: Requirement, before: Needs, after: Needs, *, is_login
     if role & coverage.users or (requirement.verb == "connect" and is_login):
         return
     for use in coverage.uses:
-        if role & use.users:
+        if role & use.users or after.is_excepted(requirement, use.located):
             continue
         old = before.find_same(use) if had_session and before is not after else None
         if old is None or not old.works_partly(old_role):

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -78,7 +79,7 @@ class Use(NamedTuple):
 
 
 class Coverage(NamedTuple):
-    """The uses that an assertion covers, and the roles for which all of them work."""
+    """The uses that an assertion covers before its ``except``, and the roles for which all of them work."""
 
     uses: Sequence[Use]
     users: RoleSet
@@ -116,12 +117,20 @@ class Needs:
 
     def select(self, verb: str, selector: ObjectSelector) -> Iterator[LocatedObject]:
         """Yield the objects that a selector covers."""
-        for located in self.index.select([selector], REQUIRED_PRIVILEGES[verb]):
-            kind = located.key.kind
-            is_trigger = kind == "function" and located.item.oid in self.access.code_use.trigger_functions
-            needs_name = verb == "write" and kind == "view"
-            if self.is_matched(selector, located) and not is_trigger and (is_literal(selector.name) or not needs_name):
-                yield located
+        candidates = self.index.select([selector], REQUIRED_PRIVILEGES[verb])
+        return (located for located in candidates if self._is_covered(verb, selector, located))
+
+    def is_excepted(self, requirement: Requirement, located: LocatedObject) -> bool:
+        """Return whether ``except`` takes an object of an assertion's ``Coverage`` out of it."""
+        return not any(self._is_covered(requirement.verb, selector, located) for selector in requirement.objects)
+
+    def _is_covered(self, verb: str, selector: ObjectSelector, located: LocatedObject) -> bool:
+        kind = located.key.kind
+        if kind == "function" and located.item.oid in self.access.code_use.trigger_functions:
+            return False
+        if verb == "write" and kind == "view" and not is_literal(selector.name):
+            return False
+        return self.is_matched(selector, located) and not self.index.has_excepted_ancestor(selector, located)
 
     def is_matched(self, selector: ObjectSelector, located: LocatedObject) -> bool:
         """Return whether a selector matches an object. As in grants, no pattern matches what an extension brings."""
@@ -131,13 +140,12 @@ class Needs:
         return covers([selector], located) and (is_literal(selector.name) or not is_member)
 
     def cover(self, requirement: Requirement) -> Coverage:
-        """Return what an assertion covers. Assertions that differ only in their role share the result."""
+        """Return what an assertion covers regardless of ``except``, so that many assertions can share the result."""
         verb = requirement.verb
-        if (verb, requirement.objects) not in self._coverages:
+        selectors = tuple(replace(selector, excepted=()) for selector in requirement.objects)
+        if (verb, selectors) not in self._coverages:
             objects = {
-                (each.label, each.item.oid): each
-                for selector in requirement.objects
-                for each in self.select(verb, selector)
+                (each.label, each.item.oid): each for selector in selectors for each in self.select(verb, selector)
             }
             uses = [
                 self.describe_use(located, privilege)
@@ -147,8 +155,8 @@ class Needs:
             users = EVERY_ROLE
             for use in uses:
                 users &= use.users
-            self._coverages[verb, requirement.objects] = Coverage(uses, users)
-        return self._coverages[verb, requirement.objects]
+            self._coverages[verb, selectors] = Coverage(uses, users)
+        return self._coverages[verb, selectors]
 
     def describe_use(self, located: LocatedObject, privilege: str) -> Use:
         """Return the conditions for using a privilege on one of this state's objects."""

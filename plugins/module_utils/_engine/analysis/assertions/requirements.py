@@ -83,7 +83,7 @@ class Requirements:
             tables = []
             for use in self._after.cover(requirement).uses:
                 _key, group, item = use.located
-                if item.oid in security:
+                if item.oid in security and not self._after.is_excepted(requirement, use.located):
                     if not role & access.roles.find_bypassing(group.owner, forced=security[item.oid].forced):
                         tables.append(use.located.label)
             if tables:

@@ -97,7 +97,7 @@ class ObjectIndex:
         for selector in selectors:
             for key in self._list_keys(selector, kinds):
                 for position, located in self._match(selector, key):
-                    if not self._has_excepted_ancestor(selector, located):
+                    if not self.has_excepted_ancestor(selector, located):
                         selected[self._order[key], position] = located
         database = GroupKey("database")
         if "database" in kinds and any(covers_kind(selector, "database", None) for selector in selectors):
@@ -153,7 +153,8 @@ class ObjectIndex:
             candidates = {position for name in names.select(pattern) for position in positions[name]}
         return [(each, objects[each]) for each in candidates if _covers_name(selector, key.kind, objects[each].item)]
 
-    def _has_excepted_ancestor(self, selector: ObjectSelector, located: LocatedObject) -> bool:
+    def has_excepted_ancestor(self, selector: ObjectSelector, located: LocatedObject) -> bool:
+        """Return whether a selector's ``except`` matches a table from which an object inherits."""
         if located.key.kind != "table" or not selector.excepted:
             return False
         ancestors = self.access.state.inheritance.find_ancestors(TableName(str(located.key.schema), located.item.name))

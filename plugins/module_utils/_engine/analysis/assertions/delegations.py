@@ -81,6 +81,7 @@ class Delegations:
         if self._state.server.version >= 16:
             self._add_password_changes()
         self._impersonated: RoleSet = sum(self._by_role)
+        self._usable: dict[RoleSet, list[tuple[_Delegation, list[PrivilegePath]]]] = {}
 
     def follow(self, assertion: Assertion, paths: Iterable[PrivilegePath]) -> list[PrivilegePath]:
         """Return the paths that allow acting as a role that can use one of ``paths``, transitively."""
@@ -99,13 +100,13 @@ class Delegations:
         return delegated
 
     def _find_paths_to(self, role: RoleSet, assertion: Assertion) -> Iterator[PrivilegePath]:
-        for delegation in self._by_role.get(role, ()):
-            if not delegation.applies_to(assertion):
-                continue
-            for path in delegation.find_paths():
-                # The role's own members are already reported with the role's privileges.
-                if path.holder != role:
-                    yield replace(path, code=delegation.description, runs_as=role)
+        if role not in self._usable:
+            # Most delegations have no paths, and an owner has one for each of its tables.
+            followed = ((each, list(_invoke(each, role))) for each in self._by_role[role])
+            self._usable[role] = [(delegation, paths) for delegation, paths in followed if paths]
+        for delegation, paths in self._usable[role]:
+            if delegation.applies_to(assertion):
+                yield from paths
 
     def _find_users(self, operation: Operation, reason: str = "") -> Iterator[PrivilegePath]:
         """Yield the paths that perform an operation, directly or through other relations."""
@@ -253,6 +254,14 @@ class Delegations:
                     continue
                 description = f'which allows setting the password of "{role.name}"'
                 self._by_role[bits[oid]].append(_Delegation(description, partial(list, [path])))
+
+
+def _invoke(delegation: _Delegation, role: RoleSet) -> Iterator[PrivilegePath]:
+    """Yield the paths that act as a role through one of its delegations."""
+    for path in delegation.find_paths():
+        # The role's own members are already reported with the role's privileges.
+        if path.holder != role:
+            yield replace(path, code=delegation.description, runs_as=role)
 
 
 def _find_foreign_key_creators(access: EffectiveAccess) -> RoleSet:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 
 from ...access.effective import EffectiveAccess
 from ...access.grants import RELATION_KINDS
@@ -99,10 +100,9 @@ class PathFinder:
             return list(self._find_row_security_bypasses(assertion))
         paths = list(self._find_object_paths(assertion))
         paths.extend(self._find_future_paths(assertion))
-        paths.extend(self._find_superuser_paths())
+        paths.extend(self._superuser_paths)
         if assertion.verb == "read":
-            paths.extend(self.holders.find_attribute_holders("replication", "which exposes all data"))
-            paths.extend(self._find_system_grants(DATA_READERS, "which exposes the data of other tables"))
+            paths.extend(self._raw_data_paths)
         paths.extend(self.delegations.follow(assertion, paths))
         if assertion.verb == "connect":
             # Any other path requires a connection to this database in the first place.
@@ -110,6 +110,17 @@ class PathFinder:
         return paths
 
     # ---- paths that bypass object privileges
+
+    @cached_property
+    def _superuser_paths(self) -> Sequence[PrivilegePath]:
+        return list(self._find_superuser_paths())
+
+    @cached_property
+    def _raw_data_paths(self) -> Sequence[PrivilegePath]:
+        return [
+            *self.holders.find_attribute_holders("replication", "which exposes all data"),
+            *self._find_system_grants(DATA_READERS, "which exposes the data of other tables"),
+        ]
 
     def _find_superuser_paths(self) -> Iterator[PrivilegePath]:
         """Yield the paths to superuser access, other than code that runs as a superuser."""

@@ -212,6 +212,25 @@ def test_hint_offers_no_withheld_grant(db: Database, admin: dict[str, Any], sect
     assert can(db, "ann", "TABLE s.u") and not can(db, "ann", "SELECT note FROM s.t")
 
 
+def test_write_through_a_view_needs_all_columns_and_sequences(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(
+        db,
+        "CREATE TABLE s.log (id serial, note text); CREATE VIEW s.v WITH (security_invoker) AS TABLE s.log",
+        "GRANT ALL ON s.v TO ann; GRANT INSERT, UPDATE (id), DELETE ON s.log TO ann",
+    )
+    manifest = {"assertions": [must("ann", "write", name="v")]}
+    messages = describe(db.reconcile(manifest, **admin))
+    assert "no UPDATE (note)" in messages and "lacks USAGE on s.log_id_seq" in messages
+    follow_hints(db, manifest, admin)
+    assert can(db, "ann", "INSERT INTO s.v (note) VALUES ('')", "UPDATE s.v SET note = ''")
+
+
+def test_hint_covers_an_owner_and_many_objects(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, *(f"CREATE TABLE s.t{number} (id serial)" for number in range(120)), "REVOKE ALL ON s.u FROM owner")
+    assertions = [must("ann", "write", **{"except": "t"}), must("owner", "read")]
+    follow_hints(db, {"assertions": assertions}, admin)
+
+
 def test_row_security_warns_for_read_and_fails_write(db: Database, admin: dict[str, Any]) -> None:
     as_owner(
         db,

@@ -159,7 +159,9 @@ def test_verdicts_agree_with_real_attempts(db: Database, admin_login: AdminLogin
 
     def find_failed(findings: list[dict[str, Any]]) -> set[tuple[str, str, str]]:
         return {
-            cases[int(each["path"].strip("assertions[]"))] for each in findings if each["code"] == "assertion_failed"
+            cases[int(each["path"].removeprefix("assertions[")[:-1])]
+            for each in findings
+            if each["code"] == "assertion_failed"
         }
 
     before = world.find_working()

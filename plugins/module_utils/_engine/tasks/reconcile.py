@@ -13,8 +13,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ..catalog.databases import list_databases, list_undeclared
 from ..analysis.guards.limits import check_member_removals
+from ..catalog.databases import list_databases, list_undeclared
 from ..common.display_names import pluralize
 from ..common.escaping import escape_invisible
 from ..common.failure import Cause, Failure, as_failure

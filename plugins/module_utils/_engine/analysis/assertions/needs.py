@@ -212,12 +212,39 @@ class Needs:
             # A query that finds no rows still works, so row security causes only a warning for it.
             if privilege != "SELECT" or obstacle.code != NO_POLICY:
                 yield self._convert(obstacle)
-        if privilege == "INSERT":
-            for sequence in filter(None, map(access.lookup.find_relation, self._list_sequences(item.oid))):
-                # A default refers to its sequence by OID, so that schema needs no USAGE. UPDATE allows nextval() too.
+        if privilege in ("INSERT", "UPDATE"):
+            yield from self._list_write_needs(located, privilege)
+
+    def _list_write_needs(self, relation: LocatedObject, privilege: str) -> Iterator[Need]:
+        """Yield what a write to all columns needs beyond the obstacles, which assume one column and no defaults."""
+        access, lookup = self.access, self.access.lookup
+        visited = set()
+        while relation.item.oid not in visited:
+            visited.add(relation.item.oid)
+            sequences = self._serials.get(relation.item.oid, ()) if privilege == "INSERT" else ()
+            for sequence in filter(None, map(lookup.find_relation, sequences)):
+                # A default runs as the current user, and needs no USAGE on the sequence's schema. UPDATE is enough too.
                 roles = access.find_granted(IMMEDIATE, sequence.group, "USAGE")
                 roles |= access.find_granted(IMMEDIATE, sequence.group, "UPDATE")
                 yield Need(roles, "USAGE", sequence, is_partial=True)
+
+            view = self._views.get(relation.item.oid)
+            # The catalogs do not say which of several relations takes the row.
+            if view is None or len(view.sources) != 1 or view.instead & UPDATABLE_BITS[privilege]:
+                return
+            ((oid, columns),) = view.sources.items()
+            source = lookup.find_relation(oid)
+            if source is None:
+                return
+            owner = None if view.security_invoker else relation.group.owner
+            subject = "the role has " if owner is None else f"its owner {access.roles.get_name(owner)} has "
+            # Roles without any column meet an obstacle already.
+            without_any = lookup.find_failing(lookup.find_permitted(IMMEDIATE, source, privilege, columns), owner)
+            for column in columns if oid in access.column_names else ():
+                failing = lookup.find_failing(lookup.find_permitted(IMMEDIATE, source, privilege, [column]), owner)
+                reason = f"view {relation.label} uses {source.label}, on which {subject}no {privilege} ({column})"
+                yield Need(~failing | without_any, privilege, source, grantee=owner, reason=reason, is_partial=True)
+            relation = source
 
     def _convert(self, obstacle: Obstacle) -> Need:
         need = Need(~obstacle.roles, reason=obstacle.message)
@@ -226,17 +253,6 @@ class Needs:
         privilege, object_id, owner = obstacle.missing
         find = self.access.lookup.find_function if privilege == "EXECUTE" else self.access.lookup.find_relation
         return need._replace(privilege=privilege, target=find(object_id.oid), grantee=owner)
-
-    def _list_sequences(self, oid: int) -> Iterator[int]:
-        """Yield the sequences that an INSERT uses. The defaults of a view's table run as the current user too."""
-        visited = set()
-        while oid not in visited:
-            visited.add(oid)
-            yield from self._serials.get(oid, ())
-            view = self._views.get(oid)
-            # The catalogs do not say which of several relations takes the row.
-            if view is not None and len(view.sources) == 1 and not view.instead & UPDATABLE_BITS["INSERT"]:
-                (oid,) = view.sources
 
     @cached_property
     def _schema_needs(self) -> Mapping[str, Need]:

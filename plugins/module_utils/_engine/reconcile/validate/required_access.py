@@ -102,7 +102,8 @@ def check_required_access(
         expired = desired.expired_roles.union(subject.role for subject in due if subject.kind == ROLE)
         return evaluate(remove_expired(after.access.state, due), frozenset(), expired)
 
-    if times := sorted(set(expiries.values())):
+    # The store keeps the records of past expiries.
+    if times := sorted({until for until in expiries.values() if until > access.state.server.clock}):
         warnings += requirements.warn_about_expiries(times, predict_expiry)
 
     between_parts = []

@@ -266,7 +266,8 @@ class _FutureRequests:
         if self._access is None or not desired.assertions:
             return
         granted = [self._state.roles[oid].name for oid in self._granted[group]]
-        assertions = self._get_joining_filter(self._access.after).select(group, granted, members)
+        joining = self._get_joining_filter(self._access.after)
+        assertions = joining.select(group, granted, members)
         additions = plan_memberships(group, members, self._state) if assertions else []
         if not additions:
             return
@@ -275,7 +276,9 @@ class _FutureRequests:
         before = self._access.after
         joined = EffectiveAccess(predict(before.state, additions), before.roles.names)
         hint = "Remove that access from the group, or allow it in the assertion."
-        for violation in find_violations(replace(desired, assertions=assertions), joined, self._object_links, before):
+        for violation in find_violations(
+            replace(desired, assertions=assertions), joined, self._object_links, joining.baseline
+        ):
             if violation.new:
                 first, *_others = violation.split(NAMES_PER_MESSAGE)
                 message = f"{first.message} ({violation.assertion.source})"

@@ -34,18 +34,22 @@ class _Identity(NamedTuple):
 
 
 class Baseline:
-    """The access before a plan. It is searched only if an assertion fails after the plan."""
+    """The access before a plan. It is searched only if an assertion fails after the plan.
+
+    Attributes:
+        access: The effective access.
+    """
 
     def __init__(self, before: EffectiveAccess, links: ObjectLinks) -> None:
-        self._before = before
+        self.access = before
         self._links = links
 
     def find_existing(self, assertion: Assertion, paths: Sequence[PrivilegePath]) -> list[RoleSet]:
         """Return, for each path after the plan, the assertion's subjects that already had the same access."""
-        subjects = find_subjects(assertion, self._before)
+        subjects = find_subjects(assertion, self.access)
         old_roles: dict[_Identity, RoleSet] = defaultdict(int)
         old_subjects: dict[_Identity, RoleSet] = defaultdict(int)
-        for path in self._finder.find_paths(assertion):
+        for path in self.finder.find_paths(assertion):
             identity = _list_identities(path)[0]
             old_roles[identity] |= path.roles
             old_subjects[identity] |= subjects.find_users(path)
@@ -71,11 +75,12 @@ class Baseline:
         return existing
 
     @cached_property
-    def _finder(self) -> PathFinder:
-        return PathFinder(self._before, self._links)
+    def finder(self) -> PathFinder:
+        """The search for paths, which all evaluations against this baseline share."""
+        return PathFinder(self.access, self._links)
 
     def _find_superuser_members(self) -> RoleSet:
-        roles = self._before.roles
+        roles = self.access.roles
         members = 0
         for superuser in split_roles(roles.superusers[IMMEDIATE]):
             members |= roles.find_reaching(AFTER_SELF_GRANT, superuser)

@@ -100,7 +100,7 @@ _Claims = Mapping[tuple[_Context, str], Iterable[str]]
 
 
 def find_violations(
-    policy: Policy, access: EffectiveAccess, links: ObjectLinks, before: EffectiveAccess | None = None
+    policy: Policy, access: EffectiveAccess, links: ObjectLinks, before: Baseline | None = None
 ) -> list[Violation]:
     """Return all violations of a policy's assertions.
 
@@ -118,15 +118,13 @@ def find_violations(
 
 
 class _Evaluator:
-    def __init__(
-        self, policy: Policy, access: EffectiveAccess, links: ObjectLinks, before: EffectiveAccess | None
-    ) -> None:
+    def __init__(self, policy: Policy, access: EffectiveAccess, links: ObjectLinks, before: Baseline | None) -> None:
         self._policy = policy
         self._access = access
         self._links = links
         self._finder = PathFinder(access, links)
-        self._plan_is_empty = before is access
-        self._baseline = None if before is None else Baseline(before, links)
+        self._plan_is_empty = before is not None and before.access is access
+        self._baseline = before
         self._chains = ChainDescriptions(access)
         self._entries: dict[tuple[str, str | None], list[GrantEntry]] = defaultdict(list)
         for entry in policy.grants:

@@ -17,6 +17,7 @@ from ...common.findings import Finding
 from ...model.object_links import ObjectLinks
 from ...model.policy import Policy
 from ..closing.openings import ACCESS_OPEN
+from .baseline import Baseline
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
 from .selection import ObjectIndex, find_slips, list_missing_objects, widen
 
@@ -59,19 +60,20 @@ def check_assertions(policy: Policy, access: PlannedAccess, links: ObjectLinks) 
     if slips := find_slips(policy.assertions, index):
         return AssertionFindings(tuple(slips), (), ())
 
+    before = Baseline(access.before, links)
     problems, missing = [], []
     for assertion in policy.assertions:
         for selector, message in list_missing_objects(assertion, index):
             message = f"{message}, so the assertion protects nothing"
             finding = Finding(assertion.source, message=message, hint=MISSING_HINT, code=ACCESS_OPEN)
             candidates = replace(policy, assertions=(replace(assertion, objects=widen(selector, index)),))
-            found = find_violations(candidates, access.after, links, access.before) if access.changes else []
+            found = find_violations(candidates, access.after, links, before) if access.changes else []
             if new := [each for each in found if each.new and each.roles]:
                 problems.append(replace(finding, message=f"{message}, and after the plan {new[0].fact}"))
             else:
                 missing.append(finding)
 
-    violations = find_violations(policy, access.after, links, access.before)
+    violations = find_violations(policy, access.after, links, before)
     if any(violation.new for violation in violations):
         return AssertionFindings((*_list_problems(violations), *problems), tuple(missing), ())
     return AssertionFindings(tuple(problems), tuple(missing), tuple(_list_warnings(violations)))

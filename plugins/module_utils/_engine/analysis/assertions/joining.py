@@ -21,8 +21,8 @@ from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
 from ...common.grouping import group_by
 from ...model.object_links import ObjectLinks
 from ...model.policy import Assertion
+from .baseline import Baseline
 from .paths import PrivilegePath
-from .search import PathFinder
 from .subjects import find_allowed, find_subjects
 
 
@@ -66,12 +66,16 @@ class JoiningFilter:
         assertions: The assertions that restrict access.
         access: The access before anybody joins, including the objects of all schemas.
         links: The links between the objects.
+
+    Attributes:
+        baseline: That access, for the evaluation of the selected assertions.
     """
 
     def __init__(self, assertions: Sequence[Assertion], access: EffectiveAccess, links: ObjectLinks) -> None:
         self._access = access
         self._roles = access.roles
-        self._finder = PathFinder(access, links)
+        self.baseline = Baseline(access, links)
+        self._finder = self.baseline.finder
         self._rules = group_by(links.rules, lambda rule: rule.relation)
         self._bypassing = self._roles.collect(role.oid for role in access.state.roles.values() if role.bypassrls)
         self._default_owners = self._roles.collect(row.owner for row in access.state.default_acls)

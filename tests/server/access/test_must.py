@@ -21,6 +21,11 @@ ANN = {"name": "ann", "login": True}
 TRIGGER = "CREATE FUNCTION s.fire() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN END'"
 TAX = "CREATE FUNCTION s.tax() RETURNS int RETURN 7"
 
+RARELY = pytest.mark.slow(ci=False)
+WITH_AND_WITHOUT_PARTS = pytest.mark.parametrize(
+    "on_cluster", [pytest.param(False, marks=RARELY), True], ids=["database", "cluster"]
+)
+
 
 @pytest.fixture
 def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
@@ -42,7 +47,6 @@ def in_cluster(db: Database, manifest: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-@pytest.mark.smoke
 def test_only_usable_access_counts(db: Database, admin_login: AdminLogin) -> None:
     db.sql(
         "CREATE ROLE owner; CREATE SCHEMA s AUTHORIZATION owner; CREATE TABLE s.t (id int, total int)",
@@ -225,6 +229,7 @@ def test_write_through_a_view_needs_all_columns_and_sequences(db: Database, admi
     assert can(db, "ann", "INSERT INTO s.v (note) VALUES ('')", "UPDATE s.v SET note = ''")
 
 
+@RARELY
 def test_hint_covers_an_owner_and_many_objects(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, *(f"CREATE TABLE s.t{number} (id serial)" for number in range(120)), "REVOKE ALL ON s.u FROM owner")
     assertions = [must("ann", "write", **{"except": "t"}), must("owner", "read")]
@@ -289,7 +294,7 @@ def test_date_in_the_past_needs_no_record_and_excuses_no_other_loss(db: Database
     assert list_failed(db.converge(manifest, approve=True, **admin)) == {"s.t"}
 
 
-@pytest.mark.parametrize("on_cluster", [False, True], ids=["database", "cluster"])
+@WITH_AND_WITHOUT_PARTS
 def test_explicit_nologin_proceeds_with_a_warning(db: Database, admin: dict[str, Any], on_cluster: bool) -> None:
     as_owner(db, "GRANT SELECT ON s.t, s.u TO ann")
     manifest = {"schemas": [{"name": "s"}], "roles": [{**ANN, "login": False}], "assertions": [must("ann", "read")]}
@@ -298,7 +303,10 @@ def test_explicit_nologin_proceeds_with_a_warning(db: Database, admin: dict[str,
     assert not db.attribute("ann", "rolcanlogin") and "ann" not in str(db.acl("s.t"))
 
 
-@pytest.mark.parametrize(("cluster", "scheduled"), [(False, True), (True, True), (False, False), (True, False)])
+@pytest.mark.parametrize(
+    ("cluster", "scheduled"),
+    [pytest.param(False, True, marks=RARELY), (True, True), (False, False), pytest.param(True, False, marks=RARELY)],
+)
 def test_directory_removes_users_and_memberships(
     db: Database, admin_login: AdminLogin, cluster: bool, scheduled: bool
 ) -> None:
@@ -313,7 +321,7 @@ def test_directory_removes_users_and_memberships(
     assert not firm.can_log_in("olaf") and not firm.can_read("petr", "wages")
 
 
-@pytest.mark.parametrize("on_cluster", [False, True], ids=["database", "cluster"])
+@WITH_AND_WITHOUT_PARTS
 def test_refused_plan_still_disables_a_removed_user(db: Database, admin: dict[str, Any], on_cluster: bool) -> None:
     def declare(members: list[str], **grant: Any) -> dict[str, Any]:
         return {

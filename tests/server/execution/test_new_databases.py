@@ -227,7 +227,8 @@ def test_assertions_apply_to_the_new_database(service: NewService) -> None:
     service.db.sql("CREATE ROLE stranger LOGIN")
     assertions = [{"only": ["billing_owner", "app", *service.admin.values()], "may": "connect"}]
     assert service.run({**BILLING, "grants": [], "assertions": assertions}).error_code == "assertion_failed"
-    service.converge({**BILLING, "assertions": assertions})
+    required = [{"role": "app", "must": "connect"}, {"role": "app", "must": "write", "object": {"name": "invoices"}}]
+    assert not service.converge({**BILLING, "assertions": assertions + required}).find_findings("assertion_failed")
 
 
 def test_group_cannot_become_an_owner_during_a_temporary_membership(service: NewService) -> None:

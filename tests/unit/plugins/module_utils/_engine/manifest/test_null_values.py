@@ -36,6 +36,7 @@ ASSERTIONS = {
     "may": {"only": ["app"], "may": "read"},
     "is": {"only": ["app"], "is": "superuser"},
     "only[0]": {"only": [{"name": "app", "until": "2090-01-01"}], "may": "read"},
+    "must": {"role": "app", "must": "read"},
     "tables_have": {"tables_have": "row_security"},
 }
 

@@ -666,7 +666,12 @@ releases:
         names in other tables. If yours is meant for views of the hidden column, change its type to ``view``. If such an entry names a table or a view, it wins over
         an entry that hides the column with a pattern, so delete it if the column should stay hidden.
       - The warning ``removed_user_declared`` replaces ``removed_user_keeps_login``.
+      major_changes:
+      - >-
+        The assertion ``must`` states the access that has to remain, as in ``{role: backup, must: read, object: {schema: "*"}}``. A plan that takes it away fails before
+        its first statement, and access that is missing already fails the checks. See ``docs/reference/assertions.md``.
       minor_changes:
+      - Plans with many assertions and many groups with ``temporary_access`` are much faster.
       - A plan that gives LOGIN to an existing role lists that under "Needs attention". It needs no approval.
       - >-
         The guard for migrations looks in every schema in which the role has a pattern, and stops a new column whose name contains a hidden one. Its hint also has an

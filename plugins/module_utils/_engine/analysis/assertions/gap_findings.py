@@ -23,8 +23,8 @@ from ...common.privileges import COVERS
 from ...common.yaml_text import format_value
 from ...model.policy import Requirement
 from .gaps import Gap
-from .needs import EXPIRED, NO_CONNECTIONS, NO_LOGIN, Needs, identify, is_literal
-from .selection import covers
+from .needs import EXPIRED, NO_CONNECTIONS, NO_LOGIN, Needs, identify
+from .selection import covers, is_literal
 from .withheld import Withholdings
 
 #: A hint names this many objects, which keeps it below ``MAX_TEXT_LENGTH``. Further findings have the others.

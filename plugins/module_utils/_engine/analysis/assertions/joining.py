@@ -18,9 +18,9 @@ from typing import NamedTuple
 
 from ...access.effective import EffectiveAccess
 from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
-from ...common.grouping import group_by
 from ...model.object_links import ObjectLinks
 from ...model.policy import Assertion
+from ...model.rules import follow
 from .baseline import Baseline
 from .paths import PrivilegePath
 from .subjects import find_allowed, find_subjects
@@ -76,7 +76,9 @@ class JoiningFilter:
         self._roles = access.roles
         self.baseline = Baseline(access, links)
         self._finder = self.baseline.finder
-        self._rules = group_by(links.rules, lambda rule: rule.relation)
+        self._used = {relation: list(used) for relation, used in links.rules.used.items()}
+        for view, relation in links.mentions:
+            self._used.setdefault(view, []).append(relation)
         self._bypassing = self._roles.collect(role.oid for role in access.state.roles.values() if role.bypassrls)
         self._default_owners = self._roles.collect(row.owner for row in access.state.default_acls)
         self._footprints = [self._measure(assertion) for assertion in assertions]
@@ -150,12 +152,8 @@ class JoiningFilter:
             actors |= self._finder.holders.find_members(login)
 
         graph = self._finder.graph
-        pending = [oid for oid in self._rules if oid in graph.relations and graph.relations[oid].group.owner & actors]
-        used: set[int] = set()
-        while pending:
-            found = {rule.used for rule in self._rules.get(pending.pop(), ())} - used
-            used |= found
-            pending += found
+        owned = [oid for oid in self._used if oid in graph.relations and graph.relations[oid].group.owner & actors]
+        used = follow((oid for relation in owned for oid in self._used[relation]), self._used)
         holders = 0
         for oid in used & graph.relations.keys():
             for target in graph.list_with_columns(graph.relations[oid]):

@@ -19,13 +19,12 @@ from ...access.object_lookup import LocatedObject
 from ...access.obstacles import NO_POLICY, Obstacle
 from ...access.role_sets import EVERY_ROLE, IMMEDIATE, RoleSet
 from ...access.view_access import UPDATABLE_BITS
-from ...common.patterns import is_pattern
 from ...common.privileges import KINDS, REQUIRED_PRIVILEGES
 from ...model.not_read import require
 from ...model.object_id import ObjectId
 from ...model.objects import Object
 from ...model.policy import ObjectSelector, Requirement
-from .selection import ObjectIndex, covers
+from .selection import ObjectIndex, covers, is_literal
 
 #: The reasons why no session can act as a role.
 EXPIRED = "has expired"
@@ -101,7 +100,6 @@ class Needs:
         self.access = access
         self._serials = serials
         self._expired = expired
-        self._views = {definition.view: definition for definition in access.code_use.views}
         self._uses: dict[tuple[ObjectId, str], Use] = {}
         self._coverages: dict[tuple[str, Sequence[ObjectSelector]], Coverage] = {}
 
@@ -228,15 +226,15 @@ class Needs:
                 roles |= access.find_granted(IMMEDIATE, sequence.group, "UPDATE")
                 yield Need(roles, "USAGE", sequence, is_partial=True)
 
-            view = self._views.get(relation.item.oid)
+            view = access.code_use.view_needs.get(relation.item.oid)
             # The catalogs do not say which of several relations takes the row.
-            if view is None or len(view.sources) != 1 or view.instead & UPDATABLE_BITS[privilege]:
+            if view is None or len(view.columns) != 1 or view.instead & UPDATABLE_BITS[privilege]:
                 return
-            ((oid, columns),) = view.sources.items()
+            ((oid, columns),) = view.columns.items()
             source = lookup.find_relation(oid)
             if source is None:
                 return
-            owner = None if view.security_invoker else relation.group.owner
+            owner = None if relation.item.oid in access.code_use.views.invokers else relation.group.owner
             subject = "the role has " if owner is None else f"its owner {access.roles.get_name(owner)} has "
             # Roles without any column meet an obstacle already.
             without_any = lookup.find_failing(lookup.find_permitted(IMMEDIATE, source, privilege, columns), owner)
@@ -275,8 +273,3 @@ class Needs:
 def identify(located: LocatedObject | None) -> ObjectId | None:
     """Return the identity of an object, if there is one."""
     return None if located is None else ObjectId.of(located.key.kind, located.item.oid)
-
-
-def is_literal(name: str | None) -> bool:
-    """Return whether a selector's key has a name without wildcards."""
-    return name is not None and not is_pattern(name)

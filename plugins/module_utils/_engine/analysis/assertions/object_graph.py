@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from itertools import product
 from typing import NamedTuple
@@ -19,13 +19,12 @@ from ...access.grants import RELATION_KINDS
 from ...access.object_lookup import LocatedObject, list_objects
 from ...access.role_sets import AFTER_SELF_GRANT, EVERY_ROLE, RoleSet
 from ...access.view_access import UPDATABLE_BITS
-from ...common.patterns import is_pattern, matches_any
-from ...common.privileges import ASSERTED_PRIVILEGES, ROW_WRITES, is_system_schema
-from ...model.inheritance import TableName
+from ...common.patterns import matches_any
+from ...common.privileges import ASSERTED_PRIVILEGES, ROW_WRITES
 from ...model.not_read import require
 from ...model.object_links import ObjectLinks
 from ...model.policy import ObjectSelector
-from .selection import covers, covers_kind
+from .selection import ObjectIndex, covers, is_literal
 
 
 class Operation(NamedTuple):
@@ -69,6 +68,7 @@ class ObjectGraph:
     """The objects on one side of a plan, and the operations that cause each other.
 
     Attributes:
+        index: The objects that assertions can select.
         relations: Tables, views, materialized views and sequences by OID.
         functions: Functions by OID.
         dependencies: By relation OID, the functions and types on which the relation depends.
@@ -77,6 +77,7 @@ class ObjectGraph:
 
     def __init__(self, access: EffectiveAccess, links: ObjectLinks) -> None:
         self._access = access
+        self.index = ObjectIndex(access)
         self.relations: dict[int, LocatedObject] = {}
         self.functions: dict[int, LocatedObject] = {}
         self._types: dict[int, LocatedObject] = {}
@@ -99,33 +100,6 @@ class ObjectGraph:
         self._links: dict[Operation, list[_Link]] = defaultdict(list)
         self._add_links(links)
 
-    def select(self, selectors: Sequence[ObjectSelector], kinds: Container[str]) -> list[LocatedObject]:
-        """Return the objects of these kinds that the selectors cover, excluding columns and system schemas."""
-        selected = []
-        for located in list_objects(self._access, kinds):
-            kind, schema, column = located.key
-            if column is not None or is_system_schema(schema or ""):
-                continue
-            if kind == "database":
-                is_connected = located.item.oid == self._access.state.server.database_oid
-                covered = is_connected and any(covers_kind(selector, kind, None) for selector in selectors)
-            else:
-                covered = covers(self._drop_excepting(selectors, located), located)
-            if covered:
-                selected.append(located)
-        return selected
-
-    def _drop_excepting(self, selectors: Sequence[ObjectSelector], located: LocatedObject) -> Sequence[ObjectSelector]:
-        """Return the selectors whose ``except`` matches none of a table's ancestors."""
-        if located.key.kind != "table" or located.item.oid not in self.parents:
-            return selectors
-        ancestors = self._access.state.inheritance.find_ancestors(TableName(str(located.key.schema), located.item.name))
-        remaining = []
-        for selector in selectors:
-            if not any(matches_any(ancestor.table.name, selector.excepted) for ancestor in ancestors):
-                remaining.append(selector)
-        return remaining
-
     def select_for_row_security(self, selectors: Sequence[ObjectSelector]) -> list[LocatedObject]:
         """Return the tables that a row security assertion covers, including their descendants in any schema.
 
@@ -138,11 +112,11 @@ class ObjectGraph:
                 members.update(item.oid for item in group.members.objects())
         extensions = require(state.extension_schemas)
         extension_schemas = {schema.name for schema in state.schemas.values() if schema.oid in extensions}
-        naming_tables = [selector for selector in selectors if _is_literal(selector.name)]
-        naming_schemas = [selector for selector in selectors if _is_literal(selector.schema)]
+        naming_tables = [selector for selector in selectors if is_literal(selector.name)]
+        naming_schemas = [selector for selector in selectors if is_literal(selector.schema)]
 
         tables = []
-        for table in self.select(selectors, ASSERTED_PRIVILEGES["row_security"]):
+        for table in self.index.select(selectors, ASSERTED_PRIVILEGES["row_security"]):
             if covers(naming_tables, table):
                 tables.append(table)
             elif table.item.oid in members:
@@ -269,7 +243,3 @@ class ObjectGraph:
     def _add_link(self, effect: Operation, cause: Operation, check: _Check, relationship: str) -> None:
         if effect.relation in self.relations and cause.relation in self.relations:
             self._links[effect].append(_Link(cause, check, relationship))
-
-
-def _is_literal(name: str | None) -> bool:
-    return name is not None and not is_pattern(name)

@@ -20,8 +20,8 @@ from ..closing.openings import ACCESS_OPEN
 from .findings import MISSING_HINT
 from .gap_findings import GapReport
 from .gaps import Gap, find_gaps
-from .needs import Needs, is_literal
-from .selection import describe_mismatch, widen
+from .needs import Needs
+from .selection import describe_mismatch, is_literal, widen
 from .withheld import Withholdings
 
 

@@ -27,7 +27,7 @@ from ...model.policy import Assertion, ObjectSelector
 from .delegations import Delegations
 from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath
-from .selection import ObjectIndex, covers, covers_kind, find_covered_kinds
+from .selection import covers, covers_kind, find_covered_kinds
 
 #: The statements that read or write a relation.
 _ACTIONS: Mapping[str, Sequence[str]] = {"read": ("SELECT",), "write": (*ROW_WRITES, "TRUNCATE")}
@@ -90,7 +90,7 @@ class PathFinder:
         self.holders = HolderLookup(access, links)
         self.delegations = Delegations(self.holders)
         self.graph = self.holders.graph
-        self._index = ObjectIndex(access)
+        self._index = self.graph.index
         self._database = self._index.select(_ALL_OBJECTS, ["database"])[0]
         self._schemas = {schema.item.name: schema for schema in self._index.select(_ALL_OBJECTS, ["schema"])}
 

@@ -212,3 +212,8 @@ def describe_mismatch(verb: str, selector: ObjectSelector, index: ObjectIndex, *
     if selector.type == "database":
         return f'database "{name}" is not the one that this manifest describes'
     return f'{selector.type or "object"} "{name}" does not exist'
+
+
+def is_literal(name: str | None) -> bool:
+    """Return whether a selector's key has a name without wildcards."""
+    return name is not None and not is_pattern(name)

@@ -87,10 +87,10 @@ def test_profile_generates_a_role_for_each_schema() -> None:
     usage, select = frozenset({"USAGE"}), frozenset({"SELECT"})
     path = "profiles.reader.grants"
     assert policy.grants == (
-        GrantEntry(("a_reader",), usage, ("schema",), None, "a", f"{path}[0] for a_reader"),
-        GrantEntry(("a_reader",), select, TABLES, "a", "*", f"{path}[1] for a_reader"),
-        GrantEntry(("b_reader",), usage, ("schema",), None, "b", f"{path}[0] for b_reader"),
-        GrantEntry(("b_reader",), select, TABLES, "b", "*", f"{path}[1] for b_reader"),
+        GrantEntry(("a_reader",), usage, ("schema",), None, "a", f"{path}[0] for a_reader", profile="reader"),
+        GrantEntry(("a_reader",), select, TABLES, "a", "*", f"{path}[1] for a_reader", profile="reader"),
+        GrantEntry(("b_reader",), usage, ("schema",), None, "b", f"{path}[0] for b_reader", profile="reader"),
+        GrantEntry(("b_reader",), select, TABLES, "b", "*", f"{path}[1] for b_reader", profile="reader"),
     )
     assert policy.schemas == {
         name: DesiredSchema(name, "schemas[0]", owner="o", create_owner="o", object_owner="o") for name in ("a", "b")
@@ -422,7 +422,7 @@ def test_grants_keep_their_columns_and_grant_option() -> None:
     assert policy.grants == (
         GrantEntry(("app",), four, TABLES, "s", "t", "grants[0]", columns=("a", "z")),
         GrantEntry(("app",), frozenset({"SET"}), ("parameter",), None, "work_mem", "grants[1]", **option),
-        GrantEntry(("s_p",), frozenset({"SELECT"}), TABLES, "s", "*", path, columns=("a", "b"), **option),
+        GrantEntry(("s_p",), frozenset({"SELECT"}), TABLES, "s", "*", path, columns=("a", "b"), profile="p", **option),
     )
     assert policy.default_privileges == (
         DefaultPrivilegeEntry(

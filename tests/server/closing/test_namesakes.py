@@ -13,7 +13,7 @@ import pytest
 
 from tests.support.closing import add_entries, as_owner, can, find_guards, find_open, is_green, list_offered
 from tests.support.harness import Database
-from tests.support.state_store import AdminLogin, create_shop, select_entry
+from tests.support.state_store import LATER, AdminLogin, create_shop, select_entry
 
 EVERYTHING = select_entry("ann", "*", future=False)
 HIDING = select_entry("ann", "t", columns="note", state="absent")
@@ -104,6 +104,27 @@ def test_consent_for_a_column_grants_it_if_nothing_else_does(db: Database, admin
     assert can(db, "ann", "SELECT note FROM s.history") and not can(db, "ann", "SELECT at FROM s.history")
 
 
+def test_consent_with_an_expiry_converges(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, HISTORY)
+    manifest = {"grants": [HIDING, select_entry("ann", "history", LATER)]}
+    manifest = add_entries(manifest, list_offered(find_guards(db, manifest, admin), 1))
+    db.converge(manifest, **admin)
+    assert is_green(db, manifest, admin)
+
+
+def test_consent_grants_the_column_as_its_role_leaves_the_group(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, HISTORY)
+    grants = [HIDING, select_entry("editors", "history"), {**EVERY_NOTE, **select_entry("ann", "history")}]
+    for groups in (["editors"], []):
+        db.converge({"roles": [{"name": "ann", "login": True, "member_of": groups}], "grants": grants}, **admin)
+        assert can(db, "ann", "SELECT note FROM s.history")
+
+
+def test_name_that_is_hidden_from_another_role_leaves_a_pattern_a_grant(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"grants": [HIDING, {**EVERY_NOTE, "role": "ben"}]}, **admin)
+    assert can(db, "ben", "SELECT note FROM s.t")
+
+
 def test_consent_for_a_generic_name_grants_nothing_and_accepts_only_namesakes(
     db: Database, admin: dict[str, Any]
 ) -> None:
@@ -175,6 +196,19 @@ def test_offered_entries_repeat_the_schema_pattern(db: Database) -> None:
     for position, is_accepted in enumerate([False, True]):
         db.converge(add_entries(manifest, list_offered([guard], position)))
         assert can(db, "ann", "SELECT note FROM firm_c.history") == is_accepted
+
+
+def test_tenant_that_lacks_one_hidden_column_keeps_the_other_hidden(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE ann LOGIN", TENANT.format("firm_a"), TENANT.format("firm_b"), "ALTER TABLE firm_a.t ADD pay int"
+    )
+    entries = [EVERYTHING, {**HIDING, "columns": ["note", "pay"]}, EVERY_NOTE]
+    grants = [{**entry, "object": {**entry["object"], "schema": "firm_*"}} for entry in entries]
+    manifest = {"schemas": [{"name": "firm_*"}], "grants": grants}
+    db.converge(manifest)
+    assert can(db, "ann", "SELECT id FROM firm_b.t") and not can(db, "ann", "SELECT note FROM firm_b.t")
+    db.sql("ALTER TABLE firm_a.t DROP pay")
+    assert db.reconcile(manifest).error_code == "object_missing"
 
 
 def test_offered_entries_go_into_the_profile(db: Database) -> None:

@@ -42,6 +42,7 @@ class _Subject(NamedTuple):
         accepting: The placement of that entry.
         hiding: The placement of the entry that hides the name.
         is_declared: Whether hiding takes effect. An undeclared privilege on a whole table cannot be narrowed.
+        is_hiding: Whether the name is hidden from the grantees themselves, so that a pattern grants them nothing.
         is_meant: Whether the access looks intended, so that the hint begins with accepting it.
     """
 
@@ -53,6 +54,7 @@ class _Subject(NamedTuple):
     accepting: Placement
     hiding: Placement
     is_declared: bool
+    is_hiding: bool
     is_meant: bool
 
 
@@ -107,9 +109,10 @@ def _advise(subject: _Subject, names: Sequence[str]) -> str:
         coverage._replace(ends=subject.ends), subject.grantees, names, allow_bypass=True
     )
     first = "" if subject.is_declared else f'grant these tables to "{subject.holder}" in the manifest, and '
+    everywhere = ' here, or with name: "*" in every table' if subject.is_hiding else ""
     offers = [
-        hiding and f"To hide that name in every table, {first}{hiding}",
-        accepting and f'To accept it here, or with name: "*" in every table, {accepting}',
+        hiding and f"To hide that name in every table there, {first}{hiding}",
+        accepting and f"To accept it{everywhere}, {accepting}",
     ]
     return ". ".join(filter(None, reversed(offers) if subject.is_meant else offers))
 
@@ -121,6 +124,7 @@ class _Subjects:
         self._policy = policy
         self._after = after
         self._lookup = ObjectLookup(after)
+        self._hidden = {(role, name) for each in policy.grants for name in each.hidden_names for role in each.roles}
 
     def classify(self, bypass: Bypass, way: Way) -> _Subject:
         """Return the subject of one of a bypass's ways."""
@@ -140,6 +144,7 @@ class _Subjects:
             accepting,
             hiding,
             is_declared=bool(granting or bypass.column),
+            is_hiding=all((role, bypass.hidden) in self._hidden for role in bypass.grantees),
             is_meant=is_listed or bypass.holder == PUBLIC_REF.name or self._writes(bypass.roles, way),
         )
 

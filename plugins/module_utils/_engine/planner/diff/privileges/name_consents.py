@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import replace
 
 from ....common.privileges import PUBLIC_OID
@@ -22,13 +22,14 @@ from .bound_entries import BoundEntries
 
 
 def omit_needless_grants(
-    changes: Sequence[Change], policy: Policy, snapshot: Snapshot, entries: BoundEntries
+    changes: Sequence[Change], members: Sequence[Change], policy: Policy, snapshot: Snapshot, entries: BoundEntries
 ) -> list[Change]:
-    """Return the changes without those grants of such entries that the role, a group or PUBLIC has on the whole object.
+    """Return the changes without those grants of such entries that the role, a group or PUBLIC has already.
 
-    That is SELECT on the table, or USAGE on its schema, once the other changes are made.
+    That is SELECT on the table or column, or USAGE on its schema, once the other changes are made, including those to
+    ``members``. An entry with ``until`` does grant, because an expiry is recorded only for a privilege that exists.
     """
-    consents = {entry.source for entry in policy.grants if entry.accepts_names}
+    consents = {entry.source for entry in policy.grants if entry.accepts_names and entry.until is None}
     consents -= {entry.source for entry in policy.grants if not entry.accepts_names}
 
     def is_for_consent(grant: Grant) -> bool:
@@ -40,7 +41,7 @@ def omit_needless_grants(
     if not candidates:
         return list(changes)
     acls = AclLookup(predict(snapshot, [each for each in changes if id(each) not in candidates]))
-    memberships = Memberships(snapshot)
+    memberships = Memberships(predict(snapshot, members))
 
     kept = []
     for change in changes:
@@ -48,11 +49,12 @@ def omit_needless_grants(
             kept.append(change)
             continue
         holders = {PUBLIC_OID, *memberships.find_inherited(grant.grantee.oid)}
-        lacking = tuple(
-            item
-            for item in grant.target.objects
-            if not any(grant.privileges <= set(acls.of(grant.target.kind, item.oid).of(each)) for each in holders)
-        )
+        lacking = tuple(item for item in grant.target.objects if not _is_covered(grant, item.oid, holders, acls))
         if lacking:
             kept.append(replace(grant, target=grant.target._replace(objects=lacking)))
     return kept
+
+
+def _is_covered(grant: Grant, oid: int, holders: Set[int], acls: AclLookup) -> bool:
+    sources = [acls.of(grant.target.kind, oid, column) for column in {None, *grant.target.columns}]
+    return any(grant.privileges.issubset(acl.of(holder)) for acl in sources for holder in holders)

@@ -21,6 +21,7 @@ PARTITIONED = f"{WAGES} PARTITION BY LIST (year)"
 PARTITION = "CREATE TABLE s.y1 PARTITION OF s.wages FOR VALUES IN (1)"
 DETACH = "ALTER TABLE s.wages DETACH PARTITION s.y1"
 RENAME = "ALTER TABLE s.wages RENAME TO staff"
+TRANSFER = "RESET ROLE; GRANT editors TO owner; ALTER TABLE s.staff OWNER TO editors"
 
 
 def all_except(*names: str, **more: Any) -> list[dict[str, Any]]:
@@ -84,8 +85,16 @@ OPENINGS = {
     "swapped, with listed columns": Case(
         WAGES, [*all_except("wages"), select_entry("ann", "wages", columns="year", if_exists=True)], [f"{RENAME}; {WAGES}"], "pay FROM s.staff"
     ),
+    "last column renamed and another added": Case(
+        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x", hide(if_exists=True), ["ALTER TABLE s.wages RENAME pay TO sum; ALTER TABLE s.wages ADD z int"], "sum FROM s.wages"
+    ),
+    "copied, with listed columns": Case(
+        WAGES, [*all_except("wages"), select_entry("ann", "wages", columns="year")], ["CREATE TABLE s.copy AS TABLE s.wages"], "pay FROM s.copy"
+    ),
+    "copied with another type": Case(WAGES, ABSENT, ["CREATE TABLE s.copy (year bigint, pay int)"], "* FROM s.copy"),
+    "renamed out of a pattern and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", all_except("wage*"), [f"{RENAME}; {TRANSFER}"], "* FROM s.staff"),
     "parent renamed": Case(f"{PARTITIONED}; {PARTITION}", ABSENT, [RENAME], "* FROM s.y1"),
-    "renamed and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", ABSENT, [f"{RENAME}; RESET ROLE; GRANT CREATE ON SCHEMA s TO editors; GRANT editors TO owner; ALTER TABLE s.staff OWNER TO editors"], "* FROM s.staff"),
+    "renamed and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", ABSENT, [f"{RENAME}; {TRANSFER}"], "* FROM s.staff"),
     "new column with the hidden name in it": Case(WAGES, hide(), ['ALTER TABLE s.wages ADD "netPay2" int, ADD payday date'], '"netPay2" FROM s.wages'),
     "last column renamed after another was dropped": Case(
         "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x", hide(if_exists=True), ["ALTER TABLE s.wages RENAME pay TO sum"], "sum FROM s.wages"
@@ -145,6 +154,15 @@ HARMLESS = {
     ),
     "reduced copy of a closed table": Case(
         "CREATE TABLE s.wages (a int, b int, pay int)", ABSENT, ["CREATE TABLE s.wages_masked AS SELECT a, b FROM s.wages"], "* FROM s.wages_masked"
+    ),
+    "table swapped in another schema while a closed name is missing": Case(
+        "CREATE SCHEMA old CREATE TABLE t ()", [*ABSENT, IN_OLD], ["CREATE TABLE old.tmp (x int)", "ALTER TABLE old.tmp RENAME TO new"], "* FROM old.new"
+    ),
+    "unrelated table archived": Case(
+        f"{WAGES}; CREATE SCHEMA work CREATE TABLE e (x int); CREATE SCHEMA old CREATE TABLE t ()", [*ABSENT, IN_OLD], ["ALTER TABLE work.e SET SCHEMA old"], "* FROM old.e"
+    ),
+    "series of twins under a narrower pattern": Case(
+        WAGES, [*ABSENT, select_entry("ann", "day_*", if_exists=True)], ["CREATE TABLE s.day_1 AS TABLE s.wages"], "* FROM s.day_1"
     ),
     "open table renamed": Case(WAGES, hide(), ["ALTER TABLE s.t RENAME TO renamed"], "* FROM s.renamed"),
     "open table rebuilt": Case(
@@ -277,6 +295,7 @@ def test_twin_of_each_tenant_stops_neither_a_new_tenant_nor_stays_open(db: Datab
     db.sql("CREATE TABLE firm_a.copy (LIKE firm_a.wages); CREATE TABLE firm_b.copy (LIKE firm_a.wages)")
     (entry,) = list_offered(find_guards(db, manifest, {}))
     db.sql(tenant.format("firm_c") + " CREATE TABLE copy (a int, b int)")
+    db.sql("CREATE SCHEMA firm_d CREATE TABLE twin (a int, b int)")
     db.converge(add_entries(manifest, [entry]))
     assert can(db, "ann", "TABLE firm_c.twin") and not can(db, "ann", "TABLE firm_c.copy")
 
@@ -287,6 +306,7 @@ def test_first_apply_beside_grants_by_hand_needs_no_approval(db: Database, admin
 
 
 def test_further_pattern_is_a_first_apply(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "ALTER TABLE s.t RENAME TO t2", "CREATE TABLE s.x ()")
     grants = [select_entry("ann", "u*"), select_entry("ann", "x", state="absent", if_exists=True)]
     db.converge({"grants": grants}, **admin)
     db.converge({"grants": [*grants, select_entry("ann", "t*")]}, **admin)

@@ -51,12 +51,16 @@ SELECT c.oid::int8, coalesce(n.names, '{{}}'), c.relkind = 'p' OR c.relhassubcla
            SELECT FROM pg_shdepend AS o JOIN pg_database AS b ON b.oid = o.dbid AND b.datname = current_database()
            WHERE o.classid = 'pg_class'::regclass AND o.objid = c.oid AND o.deptype = 'o' AND o.xmin = t.xmin
        ),
+       EXISTS (
+           SELECT FROM pg_depend AS m WHERE m.classid = 'pg_class'::regclass AND m.objid = c.oid
+           AND m.refclassid = 'pg_namespace'::regclass AND NOT m.xmin = d.xmin
+       ),
        (SELECT NOT xmin = d.xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum = 1) IS NOT FALSE,
        CASE WHEN {_SINCE_CREATION} <= (SELECT age(relfrozenxid) FROM pg_class WHERE oid = 'pg_depend'::regclass)
             THEN {_SINCE_CREATION} END,
-       {UNSIGNED_AGE.format(xid="c.xmin")}, c.relnatts, (
-    SELECT json_agg(json_build_array(attname, attnum, atttypid::int8, {UNSIGNED_AGE.format(xid="xmin")}))::text
-    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped
+       {UNSIGNED_AGE.format(xid="c.xmin")}, (
+    SELECT json_agg(json_build_array(attname, attnum, attisdropped, {UNSIGNED_AGE.format(xid="xmin")}))::text
+    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0
 )
 FROM pg_class AS c JOIN pg_type AS t ON t.oid = c.reltype
 JOIN pg_depend AS d ON d.classid = 'pg_type'::regclass AND d.objid = t.oid AND d.deptype = 'i'
@@ -71,12 +75,12 @@ def query_histories(relations: Collection[int]) -> Reader[dict[int, RelationHist
         return {}
     (rows,) = yield [(_HISTORIES, (sorted(relations),))]
     histories = {}
-    for oid, names, *facts, count, text in rows:
+    for oid, names, *facts, text in rows:
         columns = json.loads(text or "[]")
-        numbers = {name: number for name, number, _type, _age in columns}
-        ages = {name: age for name, _number, _type, age in columns}
-        shape = frozenset((name, type_) for name, _number, type_, _age in columns)
-        histories[oid] = RelationHistory(numbers, ages, shape, count - len(columns), frozenset(names), *facts)
+        numbers = {name: number for name, number, is_dropped, _age in columns if not is_dropped}
+        ages = {name: age for name, _number, is_dropped, age in columns if not is_dropped}
+        dropped = [age for _name, _number, is_dropped, age in columns if is_dropped]
+        histories[oid] = RelationHistory(numbers, ages, dropped, frozenset(names), *facts)
     return histories
 
 

@@ -30,18 +30,24 @@ def examine_columns(standing: Standing, member: Member, history: RelationHistory
         ]
     hidden = sorted({name for each in hiding for name in each.columns})
     held = [name for name in numbers if standing.holds(member, name)]
-    known = {*held, *(name for entry in entries.list_granting(kind, table, privilege) for name in entry.columns)}
+    listed = {name for entry in entries.list_granting(kind, table, privilege) for name in entry.columns}
+    known = {*held, *listed}
     opened = [name for name in sorted(numbers, key=numbers.__getitem__) if name not in known and {None, name} & gained]
     # A pattern hides its names in whichever tables have them, so one is missing only if the table has none left.
     named = {name for each in hiding if each.name == table for name in each.columns} - numbers.keys()
     missing = sorted(named) or [name for name in hidden if name not in numbers and None in gained]
     newest = max((numbers[name] for name in (*held, *hidden) if name in numbers), default=0)
 
+    # Granting a column changes it too, which dates the role's first apply. An earlier change is no migration.
+    since_grant = max((ages[name] for name in held), default=0)
+    # A missing name is accounted for by a dropped column, or by a changed one that has got an entry of its own.
+    settled = listed.union(*(each.columns for each in hiding if numbers.keys() >= set(each.columns))) & numbers.keys()
+    accounted = sum(age < since_grant for age in (*history.dropped_ages, *map(ages.__getitem__, settled)))
+
     for position, name in enumerate(opened if hidden and held else ()):
-        # Granting a column changes it too, so any other was as it is when the role got those that it has.
-        is_changed = ages[name] < max(ages[each] for each in held)
+        is_changed = ages[name] < since_grant
         # A renamed column precedes the new ones. Adding a column also changes its table, but renaming one does not.
-        is_unexplained = position < (len(named) or 1) - history.dropped_columns and (is_changed or bool(named))
+        is_unexplained = position < (len(named) or 1) - accounted and (is_changed or bool(named))
         related = [each for each in hidden if (each in numbers or each in missing) and _split(each) in _split(name)]
         if name in hidden:
             if privilege != "SELECT":  # For SELECT, it is a namesake.
@@ -51,7 +57,7 @@ def examine_columns(standing: Standing, member: Member, history: RelationHistory
         elif is_changed and numbers[name] < newest:
             yield name, "it is older than a column that is granted or hidden"
         elif missing and (is_unexplained or (is_changed and position == 0 and ages[name] < history.since_change)):
-            yield name, f'the hidden column "{missing[0]}" is missing'
+            yield name, f'the hidden column "{missing[0]}" is missing, and its entry still lists it'
 
 
 def _split(name: str) -> str:

@@ -51,6 +51,7 @@ def report_reopenings(reopenings: Iterable[Reopening]) -> Iterator[Finding]:
         )
         closing = placement.offer(coverage._replace(privileges=gained, ends=NEVER), roles, names, state="absent")
         naming = placement.offer(coverage._replace(privileges=gained), roles, names)
+        naming = naming and f"also with a narrower pattern for a series of names, {naming}"
         hint = (
             f"To keep it closed, {closing or 'match it with a pattern under except'}. "
             f"To grant it, {naming or 'approve the plan as check mode shows.'}"

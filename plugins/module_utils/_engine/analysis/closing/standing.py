@@ -15,8 +15,9 @@ from functools import cache, partial
 from itertools import product
 from typing import NamedTuple
 
-from ...access.grants import Grants, GroupKey
+from ...access.grants import AccessGroup, Grants, GroupKey
 from ...common.grouping import select
+from ...common.patterns import matches
 from ...common.privileges import DEFAULT_COVERS
 from ...model.changes import Grant
 from ...model.objects import Object
@@ -55,16 +56,23 @@ class Standing:
     gained: dict[Member, set[str | None]] = field(default_factory=lambda: defaultdict(set))
     closed: list[Member] = field(default_factory=list)
 
-    def holds(self, member: Member, column: str | None = None) -> bool:
-        """Return whether the role itself was granted a column before the plan or, for None, any part of an object."""
-        groups = [self.before.index(GroupKey(member.kind, member.schema, column)).get(member.item.oid)]
-        groups += () if column else self.before.find_columns(member.kind, member.schema).get(member.item.oid, ())
-        role = self.before.roles.collect([self.grantee])
-        return any(each and role & each.holders.get(self.privilege, 0) & ~each.owner for each in groups)
+    def holds(self, member: Member, column: str | None) -> bool:
+        """Return whether the role itself was granted a column before the plan or, for None, the whole object."""
+        return self._is_holder(self.before.index(GroupKey(member.kind, member.schema, column)).get(member.item.oid))
 
-    def find_newest(self, schema: str) -> Member | None:
-        """Return the newest object in a schema that the role was granted."""
-        return next(filter(self.holds, self.index(self.type, schema).values()), None)
+    def holds_part(self, member: Member) -> bool:
+        """Return whether it was granted an object or any of its columns."""
+        columns = self.before.find_columns(member.kind, member.schema).get(member.item.oid, ())
+        return self.holds(member, None) or any(map(self._is_holder, columns))
+
+    def find_newest(self, schema: str, pattern: str = "*") -> Member | None:
+        """Return the newest object in a schema that matches a pattern, and of which it was granted a part."""
+        matching = (each for name, each in self.index(self.type, schema).items() if matches(name, pattern))
+        return next(filter(self.holds_part, matching), None)
+
+    def _is_holder(self, group: AccessGroup | None) -> bool:
+        role = self.before.roles.collect([self.grantee])
+        return bool(group and role & group.holders.get(self.privilege, 0) & ~group.owner)
 
 
 def list_standings(decision: Decision, sides: Sides) -> list[Standing]:

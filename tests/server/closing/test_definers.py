@@ -81,6 +81,16 @@ def test_routine_that_leads_nowhere_does_not_count(db: Database, admin: dict[str
     assert is_green(db, HIDDEN, admin)
 
 
+def test_consent_for_the_routines_of_all_tenants_covers_the_next_one(db: Database) -> None:
+    tenant = "CREATE SCHEMA {0} CREATE TABLE t (id int, note text); CREATE FUNCTION {0}.f() RETURNS int SECURITY DEFINER RETURN 1"
+    db.sql("CREATE ROLE ann LOGIN", tenant.format("firm_a"), tenant.format("firm_b"))
+    grants = [{**entry, "object": {**entry["object"], "schema": "firm_*"}} for entry in HIDDEN["grants"]]
+    manifest = {"schemas": [{"name": "firm_*"}], "grants": grants}
+    (entry,) = list_offered(find_guards(db, manifest, {}), -1)
+    db.sql(tenant.format("firm_c"))
+    db.converge(add_entries(manifest, [entry]))
+
+
 def test_except_alone_does_not_make_a_routine_count(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, FUNCTION)
     manifest = {"grants": [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": "t"}}]}

@@ -52,8 +52,8 @@ _WARNINGS: Mapping[str, Consequence] = {
     ),
     "assertion_failed": _fails_both(
         "an assertion does not hold",
-        "Remove the access that violates the assertion, or exempt it with allow or object.except. "
-        "For must, follow the hint of each warning.",
+        "For must, follow the hint of each warning. For any other assertion, remove the access that violates it, or "
+        "exempt that with allow or object.except.",
     ),
     "access_open": _fails_both(
         "a restriction in the manifest is not in effect", "Make one of the edits in the hint of each warning about it."

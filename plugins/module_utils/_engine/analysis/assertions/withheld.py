@@ -42,6 +42,7 @@ class Withholdings:
         self._access: EffectiveAccess = index.access
         self._unreached = group_by(self._desired.unreached_entries, lambda entry: entry.schema)
         restricting = [entry for entry in self._desired.grants if entry.closes or entry.excepted]
+        self._absent = {entry.source for entry in restricting if entry.is_absent}
         self._restricted_schemas = {entry.schema for entry in restricting}.union(self._unreached)
         self._closed_columns = sorted({name for entry in restricting if entry.closes for name in entry.columns})
 
@@ -83,7 +84,7 @@ class Withholdings:
                 continue
             # A privilege is revoked from PUBLIC in order to grant it to the roles that need it.
             if privilege in wanted.absent - wanted.expired and roles.bits[grantee] != PUBLIC_BIT:
-                return next(iter(wanted.sources.get(privilege, ())), "state: absent")
+                return next(filter(self._absent.__contains__, wanted.sources.get(privilege, ())), "state: absent")
             if privilege in wanted.granted:
                 is_granted |= bool(role & roles.find_members(roles.bits[grantee]))
             elif privilege in wanted.reclaimed or privilege in wanted.excepted:

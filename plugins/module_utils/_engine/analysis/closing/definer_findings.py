@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
@@ -20,6 +20,7 @@ from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...common.names import can_be_named
 from ...common.privileges import is_predefined
+from ...model.policy import GrantEntry, Policy
 from ...model.roles import PUBLIC_REF
 from .bypass_findings import describe_access, name_restriction
 from .bypasses import Bypass, list_names
@@ -45,7 +46,7 @@ class _Subject(NamedTuple):
     callers: tuple[str, ...]
 
 
-def report_definers(bypasses: Iterable[Bypass], sides: Sides) -> Iterator[Finding]:
+def report_definers(bypasses: Iterable[Bypass], sides: Sides, policy: Policy) -> Iterator[Finding]:
     """Yield a finding for each entry that would accept some routines. It is an error if the plan opens them."""
     routines: dict[int, LocatedObject] = {}
     by_routine: dict[int, list[Bypass]] = defaultdict(list)
@@ -66,9 +67,19 @@ def report_definers(bypasses: Iterable[Bypass], sides: Sides) -> Iterator[Findin
             subject = _Subject(*key, grantees, tuple(sorted(list_names(after.roles, others))))
             by_schema[subject, str(routine.key.schema)][routine.item.label] = same
 
+    by_pattern = group_by((entry for entry in policy.grants if entry.is_absent), lambda entry: entry.schema_pattern)
     for (subject, names), keys in group_by(by_schema, lambda key: (key[0], tuple(sorted(by_schema[key])))).items():
         same = [bypass for key in keys for each in by_schema[key].values() for bypass in each]
-        yield _describe(subject, same, _advise(subject, sorted(schema for _subject, schema in keys), names))
+        schemas = _abbreviate(sorted(schema for _subject, schema in keys), by_pattern)
+        yield _describe(subject, same, _advise(subject, schemas, names))
+
+
+def _abbreviate(schemas: list[str], by_pattern: Mapping[str | None, Sequence[GrantEntry]]) -> list[str]:
+    """Return a closing entry's pattern if it stands for exactly these tenants, so that it covers the next one too."""
+    for pattern, entries in by_pattern.items() if len(schemas) > 1 else ():
+        if pattern and {entry.schema for entry in entries} == set(schemas):
+            return [pattern]
+    return list(filter(can_be_named, schemas))
 
 
 def _find_other_callers(routine: LocatedObject, reaching: RoleSet, restricted: RoleSet, after: Grants) -> RoleSet:
@@ -95,7 +106,7 @@ def _describe(subject: _Subject, bypasses: Sequence[Bypass], hint: str) -> Findi
 
 
 def _advise(subject: _Subject, schemas: Sequence[str], names: Sequence[str]) -> str:
-    placement = Placement(tuple(filter(can_be_named, schemas)))
+    placement = Placement(tuple(schemas))
     coverage = Coverage("", ("EXECUTE",), type="function")
     revoking = placement.offer(coverage, [subject.holder], names, state="absent")
     granting = placement.offer(coverage, subject.callers, names) if subject.callers else None
@@ -104,7 +115,9 @@ def _advise(subject: _Subject, schemas: Sequence[str], names: Sequence[str]) -> 
         closing += f", and grant it to a group of its {len(subject.callers)} other callers"
     elif revoking:
         closing += f". For that, {revoking}" + (
-            f". To keep it for its other callers, also {granting}" if granting else ""
+            f". To keep it for the other roles that can call it, as far as they need it, also {granting}"
+            if granting
+            else ""
         )
     accepting = placement.offer(coverage._replace(ends=subject.ends), subject.grantees, names, allow_bypass=True)
     return (

@@ -205,7 +205,7 @@ class ObjectOpenings:
                 if holder == PUBLIC_BIT:
                     users &= PUBLIC_BIT | self._roles.logins
                 is_grant_on_table = bool(holder & on_table & ~self._rules.predefined)
-                is_from_pattern = bool(holder & matching) and not is_grant_on_table
+                is_from_pattern = bool(holder & matching) and not (is_grant_on_table or self._closing[source].columns)
                 hint = self._rules.advise_on_exclusive(holder, on_table=is_grant_on_table, from_pattern=is_from_pattern)
                 reason = _WHOLE_TABLE if is_grant_on_table else ", from a pattern" if is_from_pattern else ""
                 self._add(part, privilege, Opening(source, EXCLUSIVE, Status.EXISTING, users, holder, reason, hint))

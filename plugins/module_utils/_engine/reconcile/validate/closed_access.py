@@ -108,7 +108,7 @@ def _assess_restrictions(
         (
             *report_bypasses(other_bypasses, decision.after.inheritance),
             *(report_namesakes(namesakes, decision.desired, sides.after) if namesakes else ()),
-            *report_definers(routines, sides),
+            *report_definers(routines, sides, decision.desired),
             *note_accepted_bypasses(bypasses),
             *warn_about_repeated_columns(decision, sides),
         )

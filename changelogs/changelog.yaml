@@ -662,7 +662,7 @@ releases:
         can make them. If a drift check of your own tests ``changed``, test the new return value ``has_drift`` instead.
       - ldap_sync playbook - without ``plan``, it writes no reports to ``output_dir``, so use ``check_drift`` for those. It also no longer creates a mapped group.
       - >-
-        An entry of the type ``table`` with a pattern, ``allow_bypass`` and only hidden names under ``columns`` grants nothing, and accepts only columns of those
+        An entry of the type ``table`` with a pattern, ``allow_bypass`` and only names that are hidden from its roles under ``columns`` grants nothing, and accepts only columns of those
         names in other tables. If yours is meant for views of the hidden column, change its type to ``view``. If such an entry names a table or a view, it wins over
         an entry that hides the column with a pattern, so delete it if the column should stay hidden.
       - The warning ``removed_user_declared`` replaces ``removed_user_keeps_login``.
@@ -707,6 +707,7 @@ releases:
         - Every database gets a brief first attempt to revoke its expired privileges before a locked one is retried, and a login or a wait in PgBouncer that has
           timed out is not repeated.
       - Assertions, expiries and the guard for user mappings no longer count a table that a view names only in a constant. That guard also covers the rules of ``security_invoker`` views.
+      - Under a schema pattern, an entry that hides several columns no longer leaves them all open in a schema whose table lacks one of them.
       - A rotation after a refused plan no longer revokes the members of the login whose password it sets.
       - After a group or a user has expired, the next check with the directory has no change, and the directory's record does not excuse a new grant of that membership.
       - Revoking a chain of three or more grantors that ends in a column privilege no longer rolls back the apply, and the undo script restores such a chain.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -140,10 +141,10 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
     for entry in manifest.get("retirements", []):
         statements += [f"CREATE DATABASE {quoted(name)}" for name in entry.get("databases", {})]
     objects: list[tuple[str, str, str]] = []
-    columns = {"id"}
+    columns: list[tuple[str, str]] = [("*", "id")]
     for rule in rules:
-        columns.update(_as_list(rule.get("columns")))
         target = rule["object"]
+        columns += product(_as_list(target.get("name")), _as_list(rule.get("columns")))
         # Every pattern but "*" must match an object.
         patterns = [*_as_list(target.get("name")), *_as_list(target.get("except"))]
         matching = [name.replace("*", "1") for name in patterns if name != "*"]
@@ -160,9 +161,11 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
     for name in dict.fromkeys(schemas):
         if not re.match(r"pg_|public$|information_schema$|.*\*", name):
             statements.append(f"CREATE SCHEMA {quoted(name)}")
-    table = ", ".join(f"{quoted(column)} text" for column in sorted(columns))
     for kind, schema, name in dict.fromkeys(objects):
         if kind in _CREATE:
+            # A column in any other table would be a namesake of a hidden one.
+            own = {column for pattern, column in columns if fnmatchcase(name, pattern)}
+            table = ", ".join(f"{quoted(column)} text" for column in sorted(own))
             statements.append(_CREATE[kind].format(f"{quoted(schema)}.{quoted(name)}", table))
         elif kind == "function":
             routine, _bracket, rest = name.partition("(")

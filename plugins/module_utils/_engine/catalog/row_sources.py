@@ -16,7 +16,7 @@ from dataclasses import replace
 from ..common.grouping import group_by
 from ..db.queries import Reader, combine, query_rows
 from ..model.row_sources import Catalog, Column, ColumnUse, Definer, RowSources, ViewColumns
-from .code_use import POLICIES, ROW_SECURITY, decode_row_security
+from .code_use import POLICIES, decode_row_security
 from .rules import RETURNED_COLUMNS, SOURCES, USES, decode_uses, query_rules
 
 _PARENTS = """
@@ -26,8 +26,9 @@ WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
   AND (%s OR EXISTS (SELECT FROM pg_policy) OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))
 """
 
-_DISABLED = """
-SELECT oid::int8, relforcerowsecurity FROM pg_class WHERE NOT relrowsecurity AND oid IN (SELECT polrelid FROM pg_policy)
+_SECURED = """
+SELECT oid::int8, relforcerowsecurity, relrowsecurity FROM pg_class
+WHERE relrowsecurity OR oid IN (SELECT polrelid FROM pg_policy)
 """
 
 # A system view without sources only calls a function, on which PostgreSQL checks the current user's privilege.
@@ -48,7 +49,7 @@ SELECT p.oid::int8, p.pronamespace::int8, ARRAY(
     WHERE d.classid = 'pg_rewrite'::regclass AND d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid
 )
 FROM pg_proc AS p
-WHERE %s AND p.oid >= 16384 AND p.prosecdef AND p.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
+WHERE p.oid >= 16384 AND p.prosecdef AND p.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
   AND NOT EXISTS (
       SELECT FROM pg_depend
       WHERE refclassid = 'pg_proc'::regclass AND refobjid = p.oid AND classid = 'pg_policy'::regclass
@@ -84,10 +85,12 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
     """
     if not needed:
         return RowSources()
-    queries = [(ROW_SECURITY, ()), (_DISABLED, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
-    queries.append((_DEFINERS, (restricts,)))
+    queries = [(_SECURED, ()), (POLICIES, ()), (_CATALOGS, ()), (_PARENTS, (restricts,))]
+    queries += [(_DEFINERS, ())] if restricts else []
     rules, results = yield from combine(query_rules(), query_rows(queries))
-    secured, disabled, policies, catalogs, ((inheritance,),), definers = results
+    tables, policies, catalogs, ((inheritance,),), *definers = results
+    secured = [(oid, is_forced) for oid, is_forced, is_enabled in tables if is_enabled]
+    disabled = [(oid, is_forced) for oid, is_forced, is_enabled in tables if not is_enabled]
     parents = defaultdict(list)
     for child, parent in json.loads(inheritance or "[]"):
         parents[child].append(parent)
@@ -99,7 +102,7 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
         disabled=decode_row_security(disabled, policies, ()),
         parents=dict(parents),
         catalogs={oid: catalog for oid, catalog in closed.items() if oid in rules.users},
-        definers={oid: Definer(schema, views) for oid, schema, views in definers},
+        definers={oid: Definer(schema, views) for rows in definers for oid, schema, views in rows},
     )
 
 

@@ -47,20 +47,6 @@ _RANGE_TABLE_PARTS = "unnest((string_to_array(r.ev_action::text, ':relid '))[2:]
 #: The OIDs of these relations, including system catalogs, with repetitions. The outermost query's come first.
 SOURCES = f"ARRAY(SELECT split_part(part, ' ', 1)::oid FROM {_RANGE_TABLE_PARTS})"
 
-# Most views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
-_VIEWS = f"""
-WITH options AS (
-    SELECT reloptions, {SECURITY_INVOKER} AS is_invoker
-    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v') AS c OFFSET 0
-)
-SELECT json_agg(json_build_array(
-    c.oid::int8, c.relowner::int8, c.relkind = 'm', o.is_invoker IS TRUE, {SOURCES}::int8[]
-))::text
-FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
-LEFT JOIN options AS o ON o.reloptions = c.reloptions
-WHERE c.oid >= 16384 AND c.relpersistence <> 't'
-"""
-
 #: Each materialized view with the columns that it takes from the results of functions that return the rows of a
 #: relation. REFRESH calls them as the owner, also in the views below, whereas a view's reader calls them itself.
 #: pg_depend has no row for a use of the whole result, which the query tree shows as a variable without a column number,
@@ -90,6 +76,20 @@ SELECT view::int8, relation::int8, array_agg(number)
 FROM returned JOIN pg_class AS c ON c.oid = view AND c.relkind = 'm'
 JOIN pg_class AS s ON s.oid = relation AND s.relkind <> 'c'
 GROUP BY view, relation
+"""
+
+# Most views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
+_VIEWS = f"""
+WITH options AS (
+    SELECT reloptions, {SECURITY_INVOKER} AS is_invoker
+    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v') AS c OFFSET 0
+)
+SELECT json_agg(json_build_array(
+    c.oid::int8, c.relowner::int8, c.relkind = 'm', o.is_invoker IS TRUE, {SOURCES}::int8[]
+))::text, (SELECT json_agg(json_build_array(view, relation)) FROM ({RETURNED_COLUMNS}) AS returned)::text
+FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
+LEFT JOIN options AS o ON o.reloptions = c.reloptions
+WHERE c.oid >= 16384 AND c.relpersistence <> 't'
 """
 
 #: The privileges that a rule needs on each relation. From PostgreSQL 16, they are in a list after the range table.
@@ -146,10 +146,10 @@ class _View(NamedTuple):
 
 def query_views() -> Reader[Views]:
     """Return the queries of the views and materialized views, as far as their format is understood."""
-    ((text,),), returned = yield [(_VIEWS, ()), (RETURNED_COLUMNS, ())]
+    (((text, returned),),) = yield [(_VIEWS, ())]
     views = [_View(*row) for row in json.loads(text or "[]")]
     sources = {view.oid: view.sources for view in views}
-    for view, relation, _columns in returned:
+    for view, relation in json.loads(returned or "[]"):
         sources[view].append(relation)
     return Views(
         sources={view: [oid for oid in dict.fromkeys(oids) if oid != view] for view, oids in sources.items()},

@@ -172,8 +172,8 @@ def test_grant_on_a_closed_or_narrowed_table_is_reversed(shop: Shop, wildcards: 
 def test_wildcard_restores_privileges_unless_its_comment_is_followed(shop: Shop) -> None:
     exported = shop.export(BY_DEFAULT, ORDERS, "CREATE TABLE s.cards ()")
     (comment,) = [line for line in exported["yaml"].splitlines() if line.startswith('  # with "*"')]
-    assert "except" in comment and "future: true" in comment
-    shop.file.write_text(exported["yaml"].replace('"*"}', '"*", except: cards}, future: true'), encoding="utf-8")
+    assert "except" in comment and "future: false" in comment
+    shop.file.write_text(exported["yaml"].replace('"*"}', '"*", except: cards}, future: false'), encoding="utf-8")
     shop.apply_after("REVOKE ALL ON s.orders, s.cards FROM bi")
     assert shop.list_readable() == {"orders"}
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.verifiers import fingerprint
 
 from tests.support.earlier_releases import ask_shop, restore_release
@@ -116,6 +117,9 @@ def test_export_is_current_and_its_checksum_is_accepted(db: Database, shop: dict
     # The restore of a store ends its temporary memberships.
     (statement,) = db.reconcile([str(file)], check=True, **shop).sql
     assert statement.startswith('REVOKE "editors" FROM "ann"')
+    assert run(db, tmp_path, "export", **shop).status == 0
+    # Only the advice in a comment differs.
+    assert yaml.safe_load(file.read_text(encoding="utf-8")) == yaml.safe_load(original)
     assert "is up to date" in run(db, tmp_path, "export", **shop).output
 
     db.sql("CREATE ROLE newcomer")

@@ -47,7 +47,7 @@ class Signs:
         self._parents: set[frozenset[str]] = set()
         for table in standing.closed:
             # One column proves nothing, except for a former partition.
-            if (history := histories.get(table.item.oid)) and (history.is_parent or len(history.columns) > 1):
+            if (history := histories.get(table.item.oid)) and len(history.columns) > (0 if history.is_parent else 1):
                 self._twins[frozenset(history.columns)][table.schema].append(table)
                 self._parents.update([frozenset(history.columns)] if history.is_parent else ())
 
@@ -106,7 +106,7 @@ class Signs:
         for original in sorted(history.original_names - {name} | ({name} if history.was_moved else set())):
             if original in names.exact or matches_any(original, names.patterns):
                 return f'it seems to have been created as "{original}"'
-        if history.may_be_detached and any(each < shape or shape < each for each in self._parents):
+        if shape and history.may_be_detached and any(each < shape or shape < each for each in self._parents):
             return "it may have been detached from a closed table"
         same_name = filter(None, (standing.index("table", schema).get(name) for schema in twins))
         is_new_schema = newest is None and not history.was_moved

@@ -211,9 +211,8 @@ def test_wildcard_grants_a_column_of_every_table(db: Database) -> None:
 def test_absent_column_overrides_a_wildcard(db: Database) -> None:
     setup(db)
     db.sql("CREATE TABLE s.u (a int)")
-    db.converge(
-        R + format_grants(format_entry("SELECT", "a", name="*"), format_entry("SELECT", "a", more=", state: absent"))
-    )
+    entries = (format_entry("SELECT", "a", name="*"), format_entry("SELECT", "a", more=", state: absent"))
+    db.converge(R + format_grants(*entries), approve=True)  # s.u has a namesake of the hidden column.
     assert read_column_acls(db) == {}
     assert read_column_acls(db, "s.u") == {"a": {"r=r/postgres"}}
 

@@ -93,6 +93,7 @@ _TEXTS = (
          allow: {type: function, schema: api, name: "*", except: f}}
       - {only: postgres, is: superuser}
       - {role: reader, may_not: own, if_exists: true}
+      - {role: reader, must: connect}
       - {tables_have: row_security, object: {schema: inv}}
     """,
     """

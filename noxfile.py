@@ -60,6 +60,9 @@ ONLY_ALL = ("all",)
 #: pytest's option for the cases of the sessions that `make test` does not run.
 SELECTION = ("--tier", "all" if TIER == "all" else "rest")
 
+#: The same for the sessions that repeat some tests with another ansible-core or psycopg, on one version of PostgreSQL.
+SAMPLE = () if TIER == "all" else ("--sample",)
+
 #: These need root, so they have a session of their own.
 SSH_TESTS = "tests/server/execution/test_ssh.py"
 
@@ -351,7 +354,7 @@ def oldest_psycopg(session: nox.Session) -> None:
     except companions.Unavailable as error:
         record_skip(session, f"psycopg {OLDEST_PSYCOPG}: {error}")
         return
-    run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
+    run_pytest(session, *PSYCOPG_TESTS, *SAMPLE, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
 
 
 @check("awx", requires=("dev", "job"))
@@ -589,7 +592,7 @@ def define_core_check(core: CoreRelease) -> None:
     @check(f"ansible-{core.series}", requires=("dev", environment), tiers=tiers, part="ansible")
     def core_tests(session: nox.Session) -> None:
         """Run the tests that depend on ansible-core with one release of it."""
-        run_pytest(session, *CORE_TESTS, bin_directory=VENVS / environment / "bin")
+        run_pytest(session, *CORE_TESTS, *SAMPLE, bin_directory=VENVS / environment / "bin")
 
 
 def define_skipped_core_check(core: CoreRelease) -> None:

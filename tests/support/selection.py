@@ -9,10 +9,13 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
-from collections import defaultdict
+from collections import Counter
 from typing import Any
 
 import pytest
+
+#: The number of cases that CI runs of a server test that is neither `slow` nor `always`.
+SAMPLE_SIZE = 2
 
 
 def derive_number(test_id: str) -> int:
@@ -27,32 +30,38 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         choices=("smoke", "rest", "all"),
         help="select the tests of make test, make test-rest or make test-all",
     )
+    parser.addoption("--sample", action="store_true", help="limit the cases of each test as CI does, without a tier")
+
+
+def _limit_cases(item: pytest.Item, has_server: bool) -> int | None:
+    """Return how many cases of this item's kind CI runs, or None for all of them."""
+    slow = list(item.iter_markers("slow"))
+    if slow:
+        return 1 if all(mark.kwargs.get("ci", True) for mark in slow) else 0
+    if has_server and not item.get_closest_marker("always"):
+        return SAMPLE_SIZE
+    return None
 
 
 # Runs last, so that it never picks a case that the PostgreSQL version rules out.
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Except in the tier ``all``, keep one case of each slow test function on each of its PostgreSQL versions."""
-    if config.getoption("--tier") in (None, "all"):
+    """In CI, keep a fixed sample of the cases of each test function on each of its PostgreSQL versions."""
+    if config.getoption("--tier") in (None, "all") and not config.getoption("--sample"):
         return
 
-    cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
-    deselected = []
-    for item in items:
-        marks = list(item.iter_markers("slow"))
-        if not marks:
+    counts: Counter[tuple[str, int | None, int]] = Counter()
+    deselected = set()
+    for item in sorted(items, key=lambda item: derive_number(item.nodeid)):
+        version = item.callspec.params.get("server") if hasattr(item, "callspec") else None
+        limit = _limit_cases(item, has_server=version is not None)
+        if limit is None:
             continue
-        if not all(mark.kwargs.get("ci", True) for mark in marks):
-            deselected.append(item)
-            continue
-        function_id = item.nodeid.partition("[")[0]
-        parameters = item.callspec.params if hasattr(item, "callspec") else {}
-        cases_by_test[function_id, parameters.get("server")].append(item)
-
-    for cases in cases_by_test.values():
-        cases.sort(key=lambda case: derive_number(case.nodeid))
-        deselected.extend(cases[1:])
-    config.hook.pytest_deselected(items=deselected)
+        kind = (item.nodeid.partition("[")[0], version, limit)
+        counts[kind] += 1
+        if counts[kind] > limit:
+            deselected.add(item)
+    config.hook.pytest_deselected(items=list(deselected))
     items[:] = [item for item in items if item not in deselected]
 
 

@@ -195,6 +195,7 @@ def check_reported(warnings: list[str], *words: str) -> None:
     assert any(all(word in text for word in ("assertion failed: ", '"etl"', *words)) for text in warnings), warnings
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(("setup", "attempt", "words"), PRIVILEGE_PATHS.values(), ids=PRIVILEGE_PATHS)
 def test_every_privilege_path_is_reported(db: Database, setup: str, attempt: str, words: str) -> None:
     if "ADMIN TRUE" in setup and db.version < 16:

@@ -47,6 +47,7 @@ def in_cluster(db: Database, manifest: dict[str, Any]) -> dict[str, Any]:
     }
 
 
+@pytest.mark.smoke
 def test_only_usable_access_counts(db: Database, admin_login: AdminLogin) -> None:
     db.sql(
         "CREATE ROLE owner; CREATE SCHEMA s AUTHORIZATION owner; CREATE TABLE s.t (id int, total int)",
@@ -138,6 +139,7 @@ LOSSES: dict[str, tuple[str, str, dict[str, Any], str]] = {
 }  # fmt: skip
 
 
+@pytest.mark.always
 @pytest.mark.parametrize("name", LOSSES)
 def test_every_kind_of_loss_is_refused(db: Database, admin: dict[str, Any], name: str) -> None:
     setup, verb, edit, words = LOSSES[name]

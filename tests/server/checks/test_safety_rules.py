@@ -69,17 +69,20 @@ def each_case(versions: str) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("case", cases)
 
 
+@pytest.mark.always
 @each_case("all")
 def test_rule(db: Database, case: Case) -> None:
     check_case(db, case)
 
 
+@pytest.mark.always
 @pytest.mark.versions(min=16)
 @each_case("from 16")
 def test_rule_from_16(db: Database, case: Case) -> None:
     check_case(db, case)
 
 
+@pytest.mark.always
 @pytest.mark.versions(max=15)
 @each_case("before 16")
 def test_rule_before_16(db: Database, case: Case) -> None:

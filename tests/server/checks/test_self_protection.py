@@ -28,6 +28,7 @@ def world(db: Database) -> Database:
     return db
 
 
+@pytest.mark.always
 @pytest.mark.smoke
 @pytest.mark.parametrize(
     ("role", "fields", "admin_login", "words"),

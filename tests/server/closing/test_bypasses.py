@@ -153,6 +153,7 @@ def sees_ben(db: Database) -> bool:
     return "ben" in str(db.connect("ann").execute("TABLE s.v").fetchall())
 
 
+@pytest.mark.always
 @pytest.mark.parametrize("case", ROW_CASES)
 def test_guard_agrees_with_the_rows_that_a_login_gets(db: Database, admin: dict[str, Any], case: str) -> None:
     statements, expected = ROW_CASES[case]
@@ -161,6 +162,7 @@ def test_guard_agrees_with_the_rows_that_a_login_gets(db: Database, admin: dict[
     assert sees_ben(db) == bool(expected)
 
 
+@pytest.mark.always
 @pytest.mark.each_version
 @pytest.mark.parametrize("case", COLUMN_CASES)
 def test_guard_agrees_with_the_columns_that_a_login_gets(db: Database, admin: dict[str, Any], case: str) -> None:

@@ -47,6 +47,7 @@ def test_closing_a_routine_keeps_it_for_its_other_callers(db: Database, admin: d
     assert can(db, "ben", "SELECT s.f()") and not can(db, "ann", "SELECT s.f()")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("manifest", [HIDDEN, CLOSED], ids=["hidden", "closed"])
 def test_plan_that_opens_a_routine_needs_consent(db: Database, admin: dict[str, Any], manifest: Any) -> None:
     as_owner(db, f"CREATE PROCEDURE s.p(int) {BODY}", "REVOKE USAGE ON SCHEMA s FROM ann")

@@ -199,6 +199,7 @@ def migrate(db: Database, admin: dict[str, Any], case: Case, *, is_listed: bool)
     return manifest
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(
     "is_listed", [pytest.param(False, marks=pytest.mark.slow(ci=False)), True], ids=["unlisted", "listed"]
 )
@@ -216,6 +217,7 @@ def test_closed_data_stays_closed(db: Database, admin: dict[str, Any], name: str
     assert is_green(db, manifest, admin)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name", HARMLESS)
 def test_ordinary_migration_needs_no_approval(db: Database, admin: dict[str, Any], name: str) -> None:
     manifest = migrate(db, admin, HARMLESS[name], is_listed=True)
@@ -223,6 +225,7 @@ def test_ordinary_migration_needs_no_approval(db: Database, admin: dict[str, Any
     assert can(db, "ann", f"SELECT {HARMLESS[name].query}")
 
 
+@pytest.mark.smoke
 def test_closed_table_that_is_swapped_under_future_true_stays_closed(db: Database, admin: dict[str, Any]) -> None:
     swap = f"CREATE TABLE s.new (LIKE s.wages); {RENAME}; ALTER TABLE s.new RENAME TO wages"
     manifest = migrate(db, admin, Case(WAGES, all_except("wages", future=True), [swap], ""), is_listed=True)
@@ -259,6 +262,7 @@ def test_key_tells_the_renamed_closed_table_from_a_swapped_one(db: Database, adm
     assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.staff"]]
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.parametrize("kind", ["TABLE", "VIEW"])
 def test_rename_is_told_from_a_creation(db: Database, admin: dict[str, Any], kind: str) -> None:
@@ -339,6 +343,7 @@ def test_closed_table_of_one_tenant_does_not_stop_the_others(db: Database) -> No
     assert db.converge(manifest).changed
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     "migration",
     ["ALTER FUNCTION s.f() RENAME TO g", "DROP FUNCTION s.f(); CREATE FUNCTION s.f(int) RETURNS int RETURN 1"],

@@ -34,6 +34,7 @@ def find_bypassed(db: Database, manifest: dict[str, Any], admin: dict[str, Any])
     return db.changes_nothing(manifest, **admin).find_findings("restriction_bypassed")
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_namesake_stops_the_plan_and_then_fails_the_drift_check(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, HISTORY)
@@ -78,6 +79,7 @@ SOURCES = {
 }  # fmt: skip
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("source", SOURCES)
 def test_consent_plans_no_sql_and_covers_one_column(db: Database, admin: dict[str, Any], source: str) -> None:
     granting, entries, accepts_first = SOURCES[source]

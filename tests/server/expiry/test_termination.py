@@ -114,6 +114,7 @@ def test_locked_view_delays_no_expiry(db: Database, admin: dict[str, Any]) -> No
     check_spared(result, migration)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("kind", ["login", "membership"])
 def test_expiry_terminates_the_sessions_that_could_outlast_it(db: Database, admin: dict[str, Any], kind: str) -> None:
     db.converge(declare(kind, SOON), approve=True, **admin)
@@ -193,6 +194,7 @@ def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
     assert not has(db, "login")
 
 
+@pytest.mark.smoke
 def test_idle_session_is_terminated_if_it_could_set_the_role(db: Database, admin: dict[str, Any]) -> None:
     db.converge({**declare("login", SOON), **declare("membership", None)}, reconciliation_mode="additive", **admin)
     ann = db.connect("ann")

@@ -48,6 +48,7 @@ def test_roles_are_exported_with_their_differences_from_the_defaults(db: Databas
     assert get_roles(result).keys() == {"plain", "app"}
 
 
+@pytest.mark.smoke
 def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE own; CREATE ROLE r; CREATE ROLE w",
@@ -137,6 +138,7 @@ def test_tables_of_extensions_do_not_prevent_a_wildcard(db: Database, tmp_path: 
         db.sql("ALTER EXTENSION plpgsql DROP SEQUENCE s.member_x_seq; ALTER EXTENSION plpgsql DROP TABLE s.member")
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_memberships_are_exported_with_their_options(db: Database, tmp_path: Path) -> None:
     db.sql(

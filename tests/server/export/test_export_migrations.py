@@ -80,6 +80,7 @@ HARMLESS = {
 }
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("case", HARMLESS)
 def test_migration_is_not_drift(shop: Shop, case: str) -> None:
     setup, migration = HARMLESS[case]
@@ -105,6 +106,7 @@ RENAMES = {
 }  # fmt: skip
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("case", RENAMES)
 def test_rename_fails_at_its_entry_instead_of_revoking(shop: Shop, case: str) -> None:
     setup, migration, renamed = RENAMES[case]

@@ -101,6 +101,7 @@ def _play_twice(db: Database, directory: Path, monkeypatch: pytest.MonkeyPatch) 
     return runs
 
 
+@pytest.mark.always
 @pytest.mark.parametrize("example", _parametrize({"manifest"}))
 def test_documented_manifests_run(db: Database, example: Example) -> None:
     _prepare_database(db, example)
@@ -133,6 +134,7 @@ def _list_other_manifests() -> list[Any]:
     return cases
 
 
+@pytest.mark.always
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("manifest", _list_other_manifests())
 def test_other_manifests_cause_no_warnings(db: Database, manifest: dict[str, Any]) -> None:

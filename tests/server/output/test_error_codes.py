@@ -285,11 +285,14 @@ def check(db: Database, provoke: Callable[[Database], Result]) -> None:
         assert db.records() == {}
 
 
+@pytest.mark.always
+@pytest.mark.smoke
 @pytest.mark.parametrize("provoke", PROVOKED, ids=lambda function: function.__name__)
 def test_every_error_code_has_a_complete_result(db: Database, provoke: Callable[[Database], Result]) -> None:
     check(db, provoke)
 
 
+@pytest.mark.always
 @pytest.mark.versions(min=18)
 @pytest.mark.parametrize("provoke", ANYWHERE, ids=lambda function: function.__name__)
 def test_every_error_code_before_connecting_has_a_complete_result(
@@ -298,6 +301,7 @@ def test_every_error_code_before_connecting_has_a_complete_result(
     check(db, provoke)
 
 
+@pytest.mark.smoke
 def test_every_error_code_is_tested() -> None:
     # Tested with the retirements, the assertions, the closing entries and the owners of objects.
     elsewhere = {"drop_blocked", "partially_applied", "assertion_failed", "access_open"}

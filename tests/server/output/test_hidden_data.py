@@ -115,6 +115,7 @@ def finds_secret(db: Database, login: str) -> bool:
     return False
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_review_names_every_reader_with_its_route(db: Database, admin_login: AdminLogin, tmp_path: Path) -> None:
     admin = create_shop(db, admin_login)

@@ -52,6 +52,7 @@ def list_missing(result: Result) -> list[tuple[Any, ...]]:
     return missing
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("case", OBJECTS)
 def test_entry_is_skipped_until_its_object_exists(db: Database, case: str) -> None:
     privilege, target, migration = OBJECTS[case]
@@ -162,6 +163,7 @@ def test_error_for_a_missing_object_suggests_if_exists(db: Database) -> None:
         assert "dropped" in result.problems[0]["hint"]
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("if_exists", [False, True])
 def test_rename_in_one_tenant_revokes_nothing(db: Database, if_exists: bool) -> None:
     db.sql("CREATE SCHEMA s2; CREATE TABLE s2.t ()")

@@ -87,6 +87,7 @@ def list_pull_requests(db: Database, random: Random) -> list[dict[str, Any]]:
     return [{"manifest": manifest, "databases": databases, **login} for manifest, databases in changes]
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("seed", range(EXAMPLES))
 def test_output_leads_to_a_passing_check(db: Database, seed: int) -> None:

@@ -119,6 +119,7 @@ def test_unreachable_store_stops_only_the_tasks_that_need_it(db: Database) -> No
     assert "mistyped" in warning
 
 
+@pytest.mark.smoke
 def test_forged_store_is_never_used(db: Database, admin: dict[str, Any]) -> None:
     db.sql("CREATE ROLE mallory LOGIN")
     db.converge({"roles": [{"name": "guest", "until": SOON}]}, state_owner="mallory")
@@ -184,6 +185,7 @@ def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
     assert result.cause == "state_store_unusable"
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -334,6 +336,7 @@ def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
     assert "trap sprung" not in db.server.log[start:]
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     "control",
     [
@@ -425,6 +428,7 @@ def test_owner_cannot_prolong_access_with_a_client_encoding(db: Database, admin:
     assert (result.failed, has(db, "privilege")) == (False, False)
 
 
+@pytest.mark.smoke
 def test_store_of_another_cluster_is_refused(db: Database, admin: dict[str, Any]) -> None:
     result = db.reconcile(declare("privilege", SOON), patch=patches.route_store_to_another_cluster, **admin)
     assert (result.get("error_code"), has(db, "privilege")) == ("state_store_unusable", False)

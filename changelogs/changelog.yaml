@@ -379,10 +379,11 @@ releases:
         1. On a branch, set the version in ``requirements.yml`` to 3.0.0, and run ``ansible-galaxy collection install --force -r requirements.yml``.
         2. Make the edits below, and those under "Breaking changes" that concern you.
         3. Run ``ansible-playbook site.yml --check``. Review the revocations, follow the hints of the warnings, and repeat until you agree with the plan.
+           If you use ``ldap_sync``, run its usual command with ``--check`` instead, which plans the manifest together with the directory. Until step 5,
+           other plans, including that of the pull request, can revoke or report the directory's memberships. Neither declare nor revoke those.
         4. Merge the edits, and switch all jobs to this version at once, including the one that runs ``revoke_expired`` and any execution environment.
            Earlier versions refuse ``allow_bypass``, and 1.0.0 discards some of the new expiries without revoking them.
         5. If you use ``ldap_sync``, run it before any other apply, with a new plan if it needs one, so that it records all of its memberships.
-           Until then, other plans can revoke them.
         6. Plan again and apply, even if the manifest is unchanged. Then run the drift check, which is ``drift.yml`` in the starter project.
 
         **A view or a partition that gets around row security or a hidden column needs allow_bypass.** Naming it in an entry, as exports of 2.0.0 do,
@@ -547,18 +548,26 @@ releases:
   4.0.0:
     changes:
       release_summary: |
-        Version 4.0.0 limits scheduled jobs to their own work, and finds more ways around hidden data. It mainly affects you if you use ``ldap_sync``,
-        ``manage_logins``, or ``state: absent`` for tables or columns. State stores, exports and scripts of earlier versions need no migration. A saved plan
-        is stale only if this version plans something else.
+        Version 4.0.0 limits scheduled jobs to their own work, and finds more ways around hidden data. You may have to edit something if you:
+
+        - use ``ldap_sync`` or ``manage_logins``, because a scheduled sync no longer applies the manifest, and an entry can now contradict the directory;
+        - hide a column, close a table or use row security, because the drift check can fail for access that you already have;
+        - switch logins off with ``connection_limit: 0``, or have a drift check of your own, as described under "Breaking changes".
+
+        The most common changes follow the steps, each with its message and its edit. State stores and scripts need no migration, and a saved plan is stale
+        only if this version plans something else.
 
         **To upgrade from 3.0.0,** or from an earlier version after making the edits of the sections in between:
 
         1. On a branch, set the version in ``requirements.yml`` to 4.0.0, and run ``ansible-galaxy collection install --force -r requirements.yml``.
-        2. Run ``ansible-playbook site.yml --check``, and make the edits below and under "Breaking changes" that concern you.
-        3. Merge the edits, and switch all jobs to this version at once.
-        4. If you use ``ldap_sync``, run it once with ``plan``, first in check mode, so that it records the memberships that entries override. Earlier versions
-           kept the LOGIN of a leaver with an entry, so give those entries ``login: false``.
-        5. Plan again and apply, and run the drift check.
+        2. Run ``ansible-playbook site.yml --check``. Make the edits below and under "Breaking changes" that concern you, including those without a message,
+           and repeat until you agree with the plan. If you come from a version before 3.0.0, the plan can revoke or report a directory's memberships that
+           step 4 records. Neither declare nor revoke those.
+        3. Merge the edits, and switch all jobs to this version at once, including the sync and any execution environment.
+        4. If you use ``ldap_sync``, run it before any other apply. Add ``-e plan=ldap.plan --check`` to the end of its usual command, review the plan, and
+           run it again without ``--check``, with ``-e pg_access_approve=...`` if the plan asks for that. This applies the whole manifest, and records all of
+           the directory's memberships.
+        5. Plan again and apply. Then run the drift check, which is ``drift.yml`` in the starter project.
 
         **A scheduled sync no longer applies the manifest.** Without ``plan``, ``ldap_sync`` changes only the directory's users, their LOGIN and their
         memberships, besides passwords and expiries. It passes with a warning:
@@ -585,13 +594,16 @@ releases:
            # After
            - {name: olaf, login: false}
 
+        **A user with an entry who left before the upgrade keeps LOGIN, and no message says so,** because the state store has no record of it. Compare the
+        people under ``roles`` with the directory, and give each one who has left ``login: false``.
+
         **member_of and exclusive also apply to a directory's memberships.** If one of them omits such a membership, the drift check fails, and an apply stops at a guard:
 
         .. code-block:: text
 
            member_of revokes 2 memberships that a directory has given: "ines" in "desk", "ines" in "staff"
 
-        If the sync has ended, approve the plan. Otherwise, remove ``exclusive``, or move the groups in ``member_of`` to ``memberships``:
+        Approve the plan only if you no longer run the sync. Otherwise, remove ``exclusive``, or move the groups in ``member_of`` to ``memberships``:
 
         .. code-block:: yaml
 
@@ -601,18 +613,23 @@ releases:
            roles: [{name: ines, login: true}]
            memberships: [{role: auditors, members: ines}]
 
-        **A column with the name of a hidden one is a way around it.** If the role can read one, the drift check fails:
+        **A column with the name of a hidden one is a way around it.** If you hide a column with ``state: absent``, and the role can read another
+        of that name, every run warns, and the drift check fails:
 
         .. code-block:: text
 
            role "bi" can read column "phone" of sales.history, which has the same name as a hidden column
 
-        Add one of the hint's two entries to ``grants``. The first one below hides the name in every table, and needs an apply. The second accepts the column,
-        and plans no SQL.
+        Keep your entries, and add one of the hint's two to that database's ``grants``:
 
         .. code-block:: yaml
 
+           # Before
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: "*"}, future: false}
+           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: customer}, columns: phone, state: absent}
+           # After, in addition, to hide the name in every table from the next apply on
            - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: "*"}, columns: phone, if_exists: true, state: absent}
+           # Or to accept that column, which plans no SQL
            - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: history}, columns: phone, if_exists: true, allow_bypass: true}
 
         **The drift check fails for more ways around restrictions:** a SECURITY DEFINER function whose owner can read a hidden column or a closed table, policies on a
@@ -623,9 +640,17 @@ releases:
 
            role "bi" can call SECURITY DEFINER sales.contact(integer), whose owner is not bound by hidden column "phone" of sales.customer
 
-        Close it as the hint says, or add the hint's entry with ``allow_bypass`` to ``grants``. For a function, then apply.
+        Close it as the hint says, or accept it with ``allow_bypass``. For a function, add either to ``grants``, with the hint's entry for any other callers
+        if you close it, and apply:
 
-        **An earlier export may accept every future partition.** If an entry with the comment "here or in partitions" names a parent table, an apply grants each new
+        .. code-block:: yaml
+
+           # To close it
+           - {role: PUBLIC, privileges: EXECUTE, object: {type: function, schema: sales, name: "contact(integer)"}, if_exists: true, state: absent}
+           # Or to accept it
+           - {role: bi, privileges: EXECUTE, object: {type: function, schema: sales, name: "contact(integer)"}, if_exists: true, allow_bypass: true}
+
+        **An earlier export may accept every future partition,** and no message says so. If an entry with the comment "here or in partitions" names a parent table, an apply grants each new
         partition to its roles, despite row security. Unless that is meant, export again, and copy the new entries for the parent and its partitions:
 
         .. code-block:: yaml
@@ -637,17 +662,19 @@ releases:
            - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: orders}, if_exists: true}
            - {role: acme, privileges: SELECT, object: {type: table, schema: sales, name: [orders_2025, orders_2026]}, if_exists: true, allow_bypass: true}
 
-        **A default privilege may not defeat future: false beside state: absent.** An apply commits its plan and then fails with ``access_open``, as do both checks:
+        **A default privilege may not open new tables to a role with closed ones.** This affects a role that has ``state: absent`` in a schema, and a pattern
+        with ``future: false`` there. An apply commits its plan and then fails with ``access_open``, and the pull request check and the drift check fail too:
 
         .. code-block:: text
 
            role "bi" has SELECT on future tables in sales (created by "app"), from a default privilege, despite future: false
 
-        Add the hint's entry to ``default_privileges``, and apply. If existing tables of other schemas rely on that default privilege, first declare them in ``grants``.
+        Add the hint's entry, and apply. If existing tables of other schemas rely on that default privilege, first declare them in ``grants``.
 
         .. code-block:: yaml
 
-           - {owner: app, grant: [{role: bi, privileges: SELECT, on_type: table, state: absent}]}
+           default_privileges:
+             - {owner: app, grant: [{role: bi, privileges: SELECT, on_type: table, state: absent}]}
       breaking_changes:
       - >-
         A plan that lifts both NOLOGIN and ``CONNECTION LIMIT 0`` from a role stops at a guard, even if the entry states a limit, and no sync enables such a role.

@@ -70,14 +70,14 @@ def run_creation(db: Database, leader: DatabaseRun, run: DatabaseRun, creation: 
         creation: The planned change.
 
     Raises:
-        Failure: A step failed. The message names the database, and ``run.created`` is set if it is known to exist.
+        Failure: A step failed. The message names the database, whose creation is recorded if it is known to exist.
     """
     try:
         with db.reconnect() as own:
             found = read_identity(own)
             check_destination(found.system_identifier, found.database_oid, leader.get_identity())
             create_database(own, creation.text)
-            run.created = creation.text
+            run.record_creation(creation.text)
             with own.read_only():
                 db.journal.signals.resume()
                 created = list_databases(own.connection).get(run.database)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -22,16 +22,17 @@ from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
 from ..model.changes import select_sent_passwords
-from ..model.parts import CLUSTER, Part
+from ..model.parts import Part
 from ..output.layout import render
 from ..output.outcome import Outcome
 from ..output.plan_lines import collect_lines
 from ..output.remaining import list_remaining_rows
-from ..output.return_values import build_return_values, list_all_state_changes
+from ..output.return_values import build_return_values
 from ..output.rows import Row
 from ..output.size_limit import FACTS, halve_until_fitting, measure
+from ..output.state_changes import list_state_changes
 from ..output.summary import add_footer, list_rows, list_temporary_access, write_header
-from .database_run import DatabaseRun
+from .commits import Commit, Step
 from .failures import describe_failure
 
 #: The maximum number of characters in the plan lines of one database's summary.
@@ -194,52 +195,53 @@ def make_facts(result: dict[str, Any]) -> dict[str, Any]:
 
 
 def describe_partial_failure(
-    failure: Failure, runs: Sequence[DatabaseRun], completed: dict[str, Any], redactor: Redactor
+    failure: Failure,
+    commits: Sequence[Commit],
+    completed: dict[str, Any],
+    has_unfinished_part: bool,
+    redactor: Redactor,
 ) -> dict[str, Any]:
     """Return the result of an apply that failed, including everything that it committed before.
 
     Args:
         failure: Why the task failed.
-        runs: The task's databases.
-        completed: The result for the databases that were finished. It is empty if there are none.
+        commits: The task's commits.
+        completed: The result for the parts that were finished. It is empty if there are none.
+        has_unfinished_part: Whether that result lacks one of the task's parts.
         redactor: Masks the secrets that the server quotes.
     """
-    committed = []
-    for run in runs:
-        if run.result is None:
-            committed += [outcome for outcome in (*run.preliminary, run.main) if outcome and outcome.changed]
-    sql: list[str] = []
-    for outcome in committed:
-        sql += outcome.sql
+    if not commits:
+        return {**completed, **describe_failure(failure, redactor)}
 
-    created = {run.database: run.created for run in runs if run.created and run.result is None and run.main is None}
-    sql += created.values()
+    # The lists of the finished parts are already shortened to fit in a result.
+    sql = list(completed.get("sql", ()))
+    state_changes = list(completed.get("state_changes", ()))
+    unrendered = [each for each in commits if not each.is_rendered]
+    for commit in unrendered:
+        sql += commit.sql
+        state_changes += list_state_changes(commit.plan.state_changes)
 
-    result = dict(completed)
-    names = [*_list_changed_parts(runs, completed), *created]
-    has_unfinished_database = any(run.result is None for run in runs)
-    if created or (completed.get("changed") and has_unfinished_database):
-        result["state_changes"] = [*completed["state_changes"], *list_all_state_changes(committed)]
-        failure = failure.after_parts(names, [*completed["sql"], *sql])
-    elif committed:
-        result["state_changes"] = list_all_state_changes(committed)
-        if any(run.main is committed[-1] for run in runs):
-            failure = failure.after_other_changes(sql)
-        else:
-            databases = list(dict.fromkeys(outcome.name for outcome in committed))
-            failure = failure.after_preliminary(databases, sql, _describe_preliminary(committed))
+    parts = _list_names(each for each in commits if each.is_rendered or each.step is not Step.PRELIMINARY)
+    if has_unfinished_part and any(each.is_rendered or each.step is Step.CREATION for each in commits):
+        failure = failure.after_parts(parts, sql)
+    elif unrendered and unrendered[-1].step is Step.MAIN:
+        failure = failure.after_other_changes(sql)
+    elif unrendered:
+        failure = failure.after_preliminary(_list_names(commits), sql, _describe_preliminary(commits))
+
     # A retirement commits in other databases too, whether or not they have parts of their own.
-    cleaned = [change.database for run in runs if run.main for change in run.main.plan.changes if change.database]
-    failure = failure.with_databases([*names, *(outcome.name for outcome in committed), *cleaned])
-    result.update(describe_failure(failure, redactor))
-    if committed or created or completed.get("changed"):
-        result["changed"] = True
-    return result
+    cleaned = [change.database for each in commits for change in each.plan.changes if change.database]
+    failure = failure.with_databases([*parts, *_list_names(commits), *cleaned])
+    return {**completed, "state_changes": state_changes, **describe_failure(failure, redactor), "changed": True}
 
 
-def _describe_preliminary(committed: Sequence[Outcome]) -> str:
+def _list_names(commits: Iterable[Commit]) -> list[str]:
+    return list(dict.fromkeys(each.name for each in commits))
+
+
+def _describe_preliminary(commits: Sequence[Commit]) -> str:
     """Return the sentence that says what a task has committed although its plan failed."""
-    sent = [select_sent_passwords(outcome.plan.changes) for outcome in committed]
+    sent = [select_sent_passwords(each.plan.changes) for each in commits]
     logins = [change.role.name for changes in sent for change in changes]
     facts = []
     if not all(sent):
@@ -249,12 +251,3 @@ def _describe_preliminary(committed: Sequence[Outcome]) -> str:
     elif logins:
         facts.append(f"the passwords of {join_names(logins)} were set")
     return escape_invisible(f"Before this error, {', and '.join(facts)}.")
-
-
-def _list_changed_parts(runs: Sequence[DatabaseRun], completed: dict[str, Any]) -> list[str]:
-    """Return the names of the parts that were committed, or that of a task's only database."""
-    parts = {CLUSTER: completed.get("cluster", {}), **completed.get("databases", {})}
-    if completed and "databases" not in completed:
-        parts = {completed["server"]["database"]: completed}
-    names = [name for name, part in parts.items() if part.get("changed")]
-    return names + [run.main.name for run in runs if run.result is None and run.main and run.main.changed]

@@ -71,7 +71,10 @@ class WritingTask(Task):
             failure = failure.after_other_changes(completed.get("sql", []))
         if self.request.check_mode:
             return {**completed, **describe_failure(failure, self.journal.redactor)}
-        return describe_partial_failure(failure, self.runs, completed, self.journal.redactor)
+        has_unfinished_part = any(run.result is None for run in self.runs)
+        return describe_partial_failure(
+            failure, self.commits.list_commits(), completed, has_unfinished_part, self.journal.redactor
+        )
 
     def _list_problems(self) -> list[Finding]:
         problems = []

@@ -137,6 +137,21 @@ def test_missing_group_delays_everything_but_removals(firm: Firm, group: str, hi
     assert firm.db.roles().isdisjoint({"uma", group})
 
 
+@pytest.mark.parametrize("desk", [["ines", "olaf"], ["ines"]], ids=["alone", "with a removal"])
+def test_failure_for_a_missing_group_reports_an_expiry(firm: Firm, desk: list[str]) -> None:
+    firm.shared["roles"].append({"name": "temp", "login": True, "member_of": {"name": "pay", "until": SOON}})
+    firm.approve()
+    pass_expiries(firm.db)
+    firm.teams.update(desk=desk, typo=["ines"])
+    result = firm.sync()
+    assert firm.list_groups("temp") == set()
+    assert (result.error_code, result.cause) == ("partially_applied", "object_missing"), result
+    assert result.committed_databases == [firm.db.name]
+    assert result.find_statements('REVOKE "pay" FROM "temp"'), result
+    assert ('ALTER ROLE "olaf" NOLOGIN' in result.sql) == ("olaf" not in desk)
+    assert result.msg.endswith("directory user removals were applied.")
+
+
 def test_first_sync_creates_only_the_group_of_all_users(firm: Firm) -> None:
     firm.db.sql("DROP ROLE ines, olaf, petr, staff")
     firm.synchronize()

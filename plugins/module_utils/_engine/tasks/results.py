@@ -198,17 +198,20 @@ def describe_partial_failure(
     failure: Failure,
     commits: Sequence[Commit],
     completed: dict[str, Any],
-    has_unfinished_part: bool,
     redactor: Redactor,
+    *,
+    has_unfinished_part: bool,
+    is_postponed: bool,
 ) -> dict[str, Any]:
-    """Return the result of an apply that failed, including everything that it committed before.
+    """Return the result of a task that failed, including everything that it committed before.
 
     Args:
-        failure: Why the task failed.
+        failure: Why the task failed. Its note, if it has one, says what was committed.
         commits: The task's commits.
         completed: The result for the parts that were finished. It is empty if there are none.
-        has_unfinished_part: Whether that result lacks one of the task's parts.
         redactor: Masks the secrets that the server quotes.
+        has_unfinished_part: Whether ``completed`` lacks one of the task's parts.
+        is_postponed: Whether the task has done everything else, and fails only because of problems that it postponed.
     """
     if not commits:
         return {**completed, **describe_failure(failure, redactor)}
@@ -216,18 +219,18 @@ def describe_partial_failure(
     # The lists of the finished parts are already shortened to fit in a result.
     sql = list(completed.get("sql", ()))
     state_changes = list(completed.get("state_changes", ()))
-    unrendered = [each for each in commits if not each.is_rendered]
-    for commit in unrendered:
-        sql += commit.sql
-        state_changes += list_state_changes(commit.plan.state_changes)
+    for commit in commits:
+        if not commit.is_rendered:
+            sql += commit.sql
+            state_changes += list_state_changes(commit.plan.state_changes)
 
     parts = _list_names(each for each in commits if each.is_rendered or each.step is not Step.PRELIMINARY)
     if has_unfinished_part and any(each.is_rendered or each.step is Step.CREATION for each in commits):
         failure = failure.after_parts(parts, sql)
-    elif unrendered and unrendered[-1].step is Step.MAIN:
+    elif is_postponed or (any(each.step is Step.MAIN for each in commits) and not failure.note):
         failure = failure.after_other_changes(sql)
-    elif unrendered:
-        failure = failure.after_preliminary(_list_names(commits), sql, _describe_preliminary(commits))
+    else:
+        failure = failure.after_preliminary(_list_names(commits), sql, failure.note or _describe_preliminary(commits))
 
     # A retirement commits in other databases too, whether or not they have parts of their own.
     cleaned = [change.database for each in commits for change in each.plan.changes if change.database]

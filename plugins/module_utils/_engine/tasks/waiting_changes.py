@@ -30,8 +30,7 @@ def require_mapped_groups(directory: Policy, manifest: Policy, outcome: Outcome,
         message = f'role "{name}" does not exist, so the sync only disables removed users'
         problems.append(Finding(path="ldap_groups", role=name, message=message, hint=hint, code="object_missing"))
     if problems and applied and outcome.changed:
-        note = "Before this error, directory user removals were applied."
-        raise as_failure(problems).after_preliminary([outcome.name], outcome.sql, note)
+        raise as_failure(problems, note="Before this error, directory user removals were applied.")
     if problems:
         raise as_failure(problems)
 

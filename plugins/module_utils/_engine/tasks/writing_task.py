@@ -17,7 +17,6 @@ from ..common.findings import Finding
 from ..common.grouping import select
 from ..model.changes import CreateRole
 from .database_run import DatabaseRun, DatabaseSkipped
-from .failures import describe_failure
 from .results import describe_partial_failure
 from .task import Task
 
@@ -67,13 +66,13 @@ class WritingTask(Task):
         completed = self.build_result()
         if not self._finished:
             failure = failure.with_problems(self._list_problems())
-        elif completed["changed"]:
-            failure = failure.after_other_changes(completed.get("sql", []))
-        if self.request.check_mode:
-            return {**completed, **describe_failure(failure, self.journal.redactor)}
-        has_unfinished_part = any(run.result is None for run in self.runs)
         return describe_partial_failure(
-            failure, self.commits.list_commits(), completed, has_unfinished_part, self.journal.redactor
+            failure,
+            self.commits.list_commits(),
+            completed,
+            self.journal.redactor,
+            has_unfinished_part=any(run.result is None for run in self.runs),
+            is_postponed=self._finished,
         )
 
     def _list_problems(self) -> list[Finding]:

@@ -216,6 +216,17 @@ def test_review_lists_each_kind_of_restriction_on_reading(db: Database, tmp_path
     assert not any("ann" in row["logins"] for row in rows)
 
 
+def test_review_lists_the_namesakes_of_a_column_whose_table_is_missing(db: Database, tmp_path: Path) -> None:
+    create_shop(db, lambda *_roles: {})
+    as_owner(db, "ALTER TABLE s.t RENAME TO history; GRANT SELECT ON s.history TO ben")
+    rows = review(db, tmp_path, {"grants": [{**HIDE, "role": "ann", "if_exists": True}]}, check=True)
+    assert {(row["table"], row["column"], row["hidden from"]) for row in rows} == {("(missing table)", "note", "ann")}
+    assert ("ben", "namesake", "ben", "s.history") in list_routes(rows)
+    assert (
+        "s.history" in OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8").partition("(missing")[2]
+    )
+
+
 def test_open_way_around_is_not_accepted_and_names_stay_text(db: Database, tmp_path: Path) -> None:
     create_shop(db, lambda *_roles: {})
     column = "=1+<i>x</i>"

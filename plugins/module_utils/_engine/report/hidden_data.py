@@ -20,7 +20,7 @@ from ..common.driver import Connection
 from ..common.grouping import group_by
 from ..common.privileges import is_system_schema
 from ..db.queries import read
-from ..model.policy import GrantEntry
+from ..model.policy import GrantEntry, Policy
 from ..model.row_sources import ColumnUse, RowSources, follow
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
@@ -52,6 +52,7 @@ class HiddenData:
 
     Attributes:
         closures: The entries that close each column or table, except those that it only shares with a parent table.
+        missing: The entries that hide each name which no column in ``closures`` has, as under ``if_exists``.
         namesakes: By the name of a hidden column, the OIDs of the other tables that have such a column.
         links: The links between relations.
         relations: The OIDs of the relations that lead to the data or to a namesake, in any schema.
@@ -59,6 +60,7 @@ class HiddenData:
     """
 
     closures: Mapping[Data, Sequence[Closure]] = field(default_factory=dict)
+    missing: Mapping[str, Closure] = field(default_factory=dict)
     namesakes: Mapping[str, Set[int]] = field(default_factory=dict)
     links: RowSources = field(default_factory=RowSources)
     relations: Set[int] = frozenset()
@@ -68,7 +70,8 @@ class HiddenData:
 def read_hidden_data(connection: Connection, decision: Decision, lookups: Lookups, state: Snapshot) -> HiddenData:
     """Return the data that a plan's manifest closes. ``state`` must have the objects of all schemas."""
     declared = dict(_list_closures(decision))
-    if not declared:
+    with_hidden_name = {name: tables for name, tables in find_namesakes(decision.desired, lookups).items() if tables}
+    if not (declared or with_hidden_name):
         return HiddenData()
     links = read(connection, query_row_sources(restricts=True))
     closures = {}
@@ -81,14 +84,20 @@ def read_hidden_data(connection: Connection, decision: Decision, lookups: Lookup
     known = {item.oid for group in groups for item in group.members.objects()}
     by_column = group_by(closures, lambda data: data.column)
     namesakes = {
-        name: known.intersection(tables) - links.find_relatives([data.oid for data in by_column[name]])
-        for name, tables in find_namesakes(decision.desired, lookups).items()
-        if name in by_column
+        name: known.intersection(tables) - links.find_relatives([data.oid for data in by_column.get(name, ())])
+        for name, tables in with_hidden_name.items()
     }
+    missing = {name: _describe_name(name, decision.desired) for name in namesakes if name not in by_column}
     with_columns = {data.oid for data in closures if data.column}.union(*namesakes.values())
     columns = read(connection, query_column_use(links.find_between(with_columns, known)))
     relations = links.find_between(with_columns.union(data.oid for data in closures), known)
-    return HiddenData(closures, namesakes, links, relations, replace(columns, generated=lookups.generated))
+    return HiddenData(closures, missing, namesakes, links, relations, replace(columns, generated=lookups.generated))
+
+
+def _describe_name(name: str, policy: Policy) -> Closure:
+    entries = [entry for entry in policy.grants if name in entry.hidden_names]
+    roles = {role for entry in entries for role in entry.roles}
+    return Closure(False, tuple(sorted(roles)), tuple(sorted({entry.source for entry in entries})))
 
 
 def _list_closures(decision: Decision) -> Iterator[tuple[Data, Sequence[Closure]]]:

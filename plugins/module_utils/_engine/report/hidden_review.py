@@ -33,6 +33,9 @@ _MAX_REPEATED_TABLES = 10
 #: So many names fit in a cell of a spreadsheet.
 _TABLES_PER_ITEM = 100
 
+#: Stands for the table of a hidden name that only namesakes have.
+_MISSING_TABLE = "(missing table)"
+
 
 class _Row(NamedTuple):
     """The routes that differ only in their objects. ``logins`` is a position in the lists of logins."""
@@ -71,7 +74,7 @@ def review_hidden_data(
     """
     found = {data: access.lookup.find_relation(data.oid) for data in hidden.closures}
     tables = {data: table for data, table in found.items() if table is not None}
-    if not tables:
+    if not (tables or hidden.missing):
         return {"items": [], "logins": []}
     readers = Readers(access, hidden, bypasses)
     logins = _LoginLists(access)
@@ -81,8 +84,8 @@ def review_hidden_data(
     ordered = sorted(tables, key=lambda data: (not data.column, data.column, labels[data]))
     for column, same in group_by(ordered, lambda data: data.column).items():
         shares = len(same) > _MAX_REPEATED_TABLES
-        namesakes = filter(None, map(access.lookup.find_relation, hidden.namesakes.get(column, ())))
-        routes, to_all = _assign_routes(readers, {data: tables[data] for data in same}, namesakes)
+        namesakes = _locate_namesakes(column, hidden, access)
+        routes, to_all = _assign_routes(readers, column, {data: tables[data] for data in same}, namesakes)
         rows = {data: tuple(_merge(routes[data], logins)) for data in same}
         common = [*_merge(to_all, logins), *unlimited]
         if shares:
@@ -93,11 +96,19 @@ def review_hidden_data(
         else:
             rows = {data: (*own, *common) for data, own in rows.items()}
         items += [{**item, "has_shared_rows": shares} for item in _list_items(rows, hidden.closures, labels, policy)]
+    for column, closure in sorted(hidden.missing.items()):
+        to_namesakes = readers.list_namesake_routes(column, _locate_namesakes(column, hidden, access), ())
+        item = _make_item([_MISSING_TABLE], column, [closure], [*_merge(to_namesakes, logins), *unlimited], policy)
+        items.append({**item, "has_shared_rows": False})
     return {"items": items, "logins": logins.lists}
 
 
+def _locate_namesakes(column: str, hidden: HiddenData, access: EffectiveAccess) -> list[LocatedObject]:
+    return list(filter(None, map(access.lookup.find_relation, hidden.namesakes.get(column, ()))))
+
+
 def _assign_routes(
-    readers: Readers, tables: Mapping[Data, LocatedObject], namesakes: Iterable[LocatedObject]
+    readers: Readers, column: str, tables: Mapping[Data, LocatedObject], namesakes: Iterable[LocatedObject]
 ) -> tuple[Mapping[Data, Sequence[Route]], Sequence[Route]]:
     """Return the routes to each of the columns with one name, and those that count for all of them.
 
@@ -109,10 +120,10 @@ def _assign_routes(
         # A tenant's namesakes belong to the hidden columns in its own schema.
         for schema, neighbors in group_by(tables, lambda data: tables[data].key.schema).items():
             if len(neighbors) <= _MAX_REPEATED_TABLES:
-                near = list(readers.list_namesake_routes(by_schema.pop(schema, ()), neighbors))
+                near = list(readers.list_namesake_routes(column, by_schema.pop(schema, ()), neighbors))
                 for data in neighbors:
                     routes[data] += near
-    to_all = list(readers.list_namesake_routes(list(chain(*by_schema.values())), list(tables)))
+    to_all = list(readers.list_namesake_routes(column, list(chain(*by_schema.values())), list(tables)))
 
     readable = defaultdict(list)
     for data in tables:

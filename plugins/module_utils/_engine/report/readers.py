@@ -111,10 +111,12 @@ class Readers:
             elif not holder & direct:
                 yield self._describe_detour(data, way, name, logins)
 
-    def list_namesake_routes(self, tables: Collection[LocatedObject], hidden: Sequence[Data]) -> Iterator[Route]:
-        """Yield the routes to the namesakes of some columns in ``tables``, unless a role has all those columns."""
-        direct = self._find_direct(*hidden) if tables else 0
-        for data in (Data(table.item.oid, hidden[0].column) for table in tables):
+    def list_namesake_routes(
+        self, name: str, tables: Collection[LocatedObject], hidden: Sequence[Data]
+    ) -> Iterator[Route]:
+        """Yield the routes to the columns with a name in ``tables``, unless a role has all the ``hidden`` ones."""
+        direct = self._find_direct(*hidden) if tables and hidden else 0
+        for data in (Data(table.item.oid, name) for table in tables):
             for way, holder, _column, logins in self._list_holders(data):
                 if not holder & direct:
                     route = self._describe_detour(data, way, self._roles.get_name(holder), logins)

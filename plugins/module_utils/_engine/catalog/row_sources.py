@@ -103,6 +103,7 @@ def query_row_sources(*, needed: bool = True, restricts: bool = False) -> Reader
         parents=dict(parents),
         catalogs={oid: catalog for oid, catalog in closed.items() if oid in rules.users},
         definers={oid: Definer(schema, views) for rows in definers for oid, schema, views in rows},
+        is_complete=restricts,
     )
 
 

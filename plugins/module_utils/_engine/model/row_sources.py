@@ -75,6 +75,7 @@ class RowSources(Rules):
         catalogs: The closed system catalogs that a view or a rule uses.
         definers: The SECURITY DEFINER routines other than those of triggers, policies and extensions, if a manifest
             restricts a table.
+        is_complete: Whether ``parents`` and ``definers`` were read as for such a manifest.
     """
 
     row_security: Mapping[int, RowSecurity] = field(default_factory=dict)
@@ -82,6 +83,7 @@ class RowSources(Rules):
     parents: Mapping[int, Sequence[int]] = field(default_factory=dict)
     catalogs: Mapping[int, Catalog] = field(default_factory=dict)
     definers: Mapping[int, Definer] = field(default_factory=dict)
+    is_complete: bool = False
 
     @cached_property
     def children(self) -> Mapping[int, Sequence[int]]:

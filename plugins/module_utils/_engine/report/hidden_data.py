@@ -67,13 +67,19 @@ class HiddenData:
     columns: ColumnUse = field(default_factory=ColumnUse)
 
 
-def read_hidden_data(connection: Connection, decision: Decision, lookups: Lookups, state: Snapshot) -> HiddenData:
-    """Return the data that a plan's manifest closes. ``state`` must have the objects of all schemas."""
+def read_hidden_data(
+    connection: Connection, decision: Decision, lookups: Lookups, links: RowSources, state: Snapshot
+) -> HiddenData:
+    """Return the data that a plan's manifest closes.
+
+    ``state`` must have the objects of all schemas. The run's ``links`` are read again only if they are incomplete.
+    """
     declared = dict(_list_closures(decision))
     with_hidden_name = {name: tables for name, tables in find_namesakes(decision.desired, lookups).items() if tables}
     if not (declared or with_hidden_name):
         return HiddenData()
-    links = read(connection, query_row_sources(restricts=True))
+    if not links.is_complete:
+        links = read(connection, query_row_sources(restricts=True))
     closures = {}
     for data, each in declared.items():
         ancestors = follow(links.parents.get(data.oid, ()), links.parents)

@@ -93,4 +93,6 @@ class ObservedManifest(ApplyManifest):
             plan = replace(proposal.plan, changes=(*inspection.preceding.changes, *proposal.plan.changes))
             decision = replace(proposal.decision, plan=plan)
             self.overview = build_overview(snapshot, access, decision, inspection.lookups, initial)
-            self.hidden = read_hidden_data(db.connection, proposal.decision, inspection.lookups, access.state)
+            self.hidden = read_hidden_data(
+                db.connection, proposal.decision, inspection.lookups, inspection.row_sources, access.state
+            )

@@ -256,9 +256,7 @@ class BypassFinder:
         privilege = case.exposure.privilege
         for each in (declared, *case.on_columns, *case.on_source):
             if (each, privilege, ends) not in self._consenting:
-                times = {oid: wanted.accepted.get(privilege) for oid, wanted in each.grantees.items()}
-                lasting = (oid for oid, time in times.items() if time is not None and time >= ends)
-                self._consenting[each, privilege, ends] = self._roles.collect(lasting)
+                self._consenting[each, privilege, ends] = find_lasting_consent(self._roles, each, privilege, ends)
         on_columns = self._roles.all if case.on_columns else 0
         for each in case.on_columns:
             on_columns &= self._consenting[each, privilege, ends]
@@ -286,6 +284,12 @@ class BypassFinder:
 def list_names(graph: RoleGraph, roles: RoleSet) -> tuple[str, ...]:
     """Return the names of some roles, or only PUBLIC if that is among them."""
     return tuple(graph.names[each] for each in list_bits(roles & PUBLIC_BIT or roles))
+
+
+def find_lasting_consent(graph: RoleGraph, declared: Declaration, privilege: str, ends: datetime) -> RoleSet:
+    """Return the roles whose entries with ``allow_bypass`` accept a privilege at least until ``ends``."""
+    times = {oid: wanted.accepted.get(privilege) for oid, wanted in declared.grantees.items()}
+    return graph.collect(oid for oid, time in times.items() if time is not None and time >= ends)
 
 
 def find_newcomers(graph: RoleGraph, gaining: RoleSet, had: RoleSet, subjects: RoleSet) -> RoleSet:

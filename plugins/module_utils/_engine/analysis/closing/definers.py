@@ -32,7 +32,7 @@ from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NEVER, NO_PRIVILEGES
 from ...planner.diff.privileges.declarations import Declaration
 from ...planner.diff.scope import belongs_to_provider
-from .bypasses import Bypass, Way, find_newcomers, list_names
+from .bypasses import Bypass, Way, find_lasting_consent, find_newcomers, list_names
 from .openings import Sides, Status
 
 
@@ -135,48 +135,47 @@ class DefinerFinder:
         return tables
 
     def _judge(self, routines: Sequence[LocatedObject], declared: Declaration) -> Iterator[Bypass]:
+        """Yield the bypasses of each holder of EXECUTE through routines that ``_classify`` does not tell apart."""
         group, graph = routines[0].group, self._roles
         reaching, had, old_owner = self._classify(routines[0])
         for holder in split_roles(group.holders.get("EXECUTE", 0) & ~group.owner):
             having, name = graph.find_reaching(IMMEDIATE, holder) & reaching, graph.get_name(holder)
             own = declared.grantees.get(self._grants.state.role_oid(name) or 0, NO_PRIVILEGES)
             ends = own.ends.get("EXECUTE", NEVER)
-            times = {oid: wanted.accepted.get("EXECUTE") for oid, wanted in declared.grantees.items()}
-            consenting = graph.collect(oid for oid, time in times.items() if time is not None and time >= ends)
+            consenting = find_lasting_consent(graph, declared, "EXECUTE", ends)
             acting = graph.find_acting(having)
             for (restriction, was_readable), tables in self._find_readable(group.owner, old_owner).items():
                 if not acting & restriction.roles:
                     continue
-                users, others = (
-                    find_bypassing(self._grants, restriction, restriction.roles, having, group.owner, each)
-                    for each in (0, consenting)
-                )
+                users = find_bypassing(self._grants, restriction, restriction.roles, having, group.owner, 0)
+                others = find_bypassing(self._grants, restriction, restriction.roles, having, group.owner, consenting)
                 new = find_newcomers(graph, others & ~had, had, restriction.subjects) if was_readable else others
-                for status, roles in (
-                    (Status.ACCEPTED, users & ~others),
-                    (Status.NEW, new),
-                    (Status.EXISTING, others & ~new),
-                ):
-                    if not roles:
-                        continue
-                    # Each table and each routine is in some way, but not every pair of a thousand tenants.
-                    is_listed = (restriction, roles, status) in self._listed
-                    self._listed.add((restriction, roles, status))
-                    ways = [Way(each, tables[0]) for each in routines]
-                    ways += () if is_listed else (Way(routines[0], table) for table in tables[1:])
-                    bypass = Bypass(
-                        status,
-                        restriction.limit,
-                        "".join(restriction.columns),
-                        "EXECUTE",
-                        name,
-                        ways,
-                        ends=ends,
-                        reaching=reaching,
-                    )
-                    grantees = list_names(graph, roles & restriction.subjects or roles)
-                    yield (
-                        bypass
-                        if status is Status.ACCEPTED
-                        else bypass._replace(roles=list_names(graph, roles), grantees=grantees)
-                    )
+                hidden = "".join(restriction.columns)
+                bypass = Bypass(
+                    Status.ACCEPTED, restriction.limit, hidden, "EXECUTE", name, (), ends=ends, reaching=reaching
+                )
+                by_status = {Status.ACCEPTED: users & ~others, Status.NEW: new, Status.EXISTING: others & ~new}
+                yield from self._divide(bypass, restriction, by_status, routines, tables)
+
+    def _divide(
+        self,
+        bypass: Bypass,
+        restriction: Restriction,
+        by_status: Mapping[Status, RoleSet],
+        routines: Sequence[LocatedObject],
+        tables: Sequence[LocatedObject],
+    ) -> Iterator[Bypass]:
+        """Yield the part of a bypass for each status that has roles, with the ways from the routines to the tables."""
+        for status, roles in by_status.items():
+            if not roles:
+                continue
+            # Each table and each routine is in some way, but not every pair of a thousand tenants.
+            ways = [Way(each, tables[0]) for each in routines]
+            if (restriction, roles, status) not in self._listed:
+                self._listed.add((restriction, roles, status))
+                ways += [Way(routines[0], table) for table in tables[1:]]
+            if status is Status.ACCEPTED:
+                yield bypass._replace(ways=ways)
+            else:
+                grantees = list_names(self._roles, roles & restriction.subjects or roles)
+                yield bypass._replace(status=status, ways=ways, roles=list_names(self._roles, roles), grantees=grantees)

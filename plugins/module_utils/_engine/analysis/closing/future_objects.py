@@ -63,15 +63,17 @@ def _list_closed(desired: DesiredState, version: int) -> Iterator[_Closed]:
 
 def _list_postponed(desired: DesiredState, state: Snapshot) -> Iterator[_Closed]:
     """Yield the privileges that ``future: false`` postpones beside ``state: absent`` for the same role and schema."""
+    closing = [each for each in desired.grants if each.is_absent and each.kind in TABLE_KINDS]
+    if not closing:
+        return
     version = state.server.version
+    # No pattern grants the members of an extension, so closing one takes nothing out of a pattern.
     members = {
         (state.schemas[group.schema].name, item.name)
         for group in state.groups
         if group.extension and group.schema is not None and group.kind in TABLE_KINDS
         for item in group.members.objects()
     }
-    # No pattern grants the members of an extension, so closing one takes nothing out of a pattern.
-    closing = [each for each in desired.grants if each.is_absent and each.kind in TABLE_KINDS]
     absent = {
         (role, entry.schema, privilege)
         for entry in closing

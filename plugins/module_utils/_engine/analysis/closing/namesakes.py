@@ -18,6 +18,7 @@ from ...access.grants import Grants
 from ...access.object_lookup import LocatedObject
 from ...access.restrictions import Limit, Restriction
 from ...access.role_sets import IMMEDIATE, RoleSet
+from ...common.grouping import group_by
 from ...model.policy import GrantEntry, Policy
 from ...model.row_sources import RowSources
 from ...planner.diff.privileges.binding import find_grantee
@@ -54,14 +55,14 @@ def list_namesake_restrictions(
         for name in entry.hidden_names:
             subjects[name] |= _collect_roles(entry, after)
 
+    by_columns = group_by((each for each in declared if each.privilege == "SELECT"), lambda each: each.columns)
     for name, tables in sorted(namesakes.items()):
         restricted = exempt = existing = 0
         hidden_from: dict[int, RoleSet] = defaultdict(int)
-        for each in declared:
-            if each.columns == (name,) and each.privilege == "SELECT":
-                restricted, exempt, existing = restricted | each.roles, exempt | each.exempt, existing | each.subjects
-                for oid in links.find_relatives([each.table]):
-                    hidden_from[oid] |= each.roles
+        for each in by_columns.get((name,), ()):
+            restricted, exempt, existing = restricted | each.roles, exempt | each.exempt, existing | each.subjects
+            for oid in links.find_relatives([each.table]):
+                hidden_from[oid] |= each.roles
         unrestricted = after.find_predefined_users(IMMEDIATE, "table", "SELECT")
         restricted |= add_members(after.roles, subjects[name] & ~existing) & ~unrestricted
         exempt = (exempt | unrestricted) & ~restricted

@@ -28,6 +28,7 @@ class Firm:
         own: Its other sections.
         teams: The members of each directory group, which has the name of its role.
         ignored: The value of ldap_ignore.
+        terminates_sessions: The value of ldap_terminate_sessions.
     """
 
     def __init__(self, db: Database, admin_login: AdminLogin, *, cluster: bool = False) -> None:
@@ -46,6 +47,7 @@ class Firm:
         self.other_databases: dict[str, Any] = {}
         self.teams = {"desk": ["ines", "olaf"], "pay": ["petr"]}
         self.ignored: list[str] = []
+        self.terminates_sessions = False
         self.approve()
 
     def _run(self, parts: list[Any], **options: Any) -> Result:
@@ -69,9 +71,9 @@ class Firm:
         entries: list[Any] = [{"dn": f"uid={name}", "uid": name, "objectClass": "person"} for name in people]
         for team, names in self.teams.items():
             entries.append({"dn": f"cn={team}", "cn": team, "objectClass": "posixGroup", "memberUid": names})
-        return self._run(
-            [build_manifest(entries, {team: team for team in self.teams}, "staff", self.ignored)], _sync=True, **options
-        )
+        groups = {team: team for team in self.teams}
+        directory = build_manifest(entries, groups, "staff", self.ignored, terminate_sessions=self.terminates_sessions)
+        return self._run([directory], _sync=True, **options)
 
     def approve(self, **options: Any) -> Result:
         """Apply the whole manifest and the directory with an approved plan."""

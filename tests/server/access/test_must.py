@@ -369,3 +369,45 @@ def test_missing_name_fails_after_the_commit_unless_the_plan_takes_its_successor
 )
 def test_meaningless_assertion_is_rejected(db: Database, sections: dict[str, Any], words: str) -> None:
     db.rejects(sections, words)
+
+
+def test_usage_after_set_role_does_not_count(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER ROLE ben NOINHERIT; GRANT editors TO ben")
+    as_owner(db, "GRANT USAGE ON SCHEMA s TO editors; GRANT SELECT ON s.t TO ben")
+    result = db.reconcile({"assertions": [must("ben", "read", name="t")]}, **admin)
+    assert "lacks USAGE on schema s" in describe(result) and not can(db, "ben", "TABLE s.t")
+
+
+def test_removed_user_is_not_taken_for_a_group(db: Database, admin: dict[str, Any]) -> None:
+    for members in (["ines", "olaf"], ["ines"]):
+        directory = {"memberships": [{"role": "editors", "manage_logins": True, "members": members}]}
+        assert not db.reconcile(directory, **admin).failed
+    assert "lacks LOGIN" in describe(db.reconcile({"assertions": [must("olaf", "connect")]}, **admin))
+
+
+def test_warning_names_the_first_expiry_that_breaks_the_assertion(db: Database, admin: dict[str, Any]) -> None:
+    manifest = declare_expiring("grant", SOON)
+    manifest["grants"].append(select_entry("editors", "u", "2095-01-01"))
+    (warning,) = db.reconcile(manifest, check=True, **admin).find_findings("assertion_expires")
+    assert "will fail at 2090-01-0" in warning["message"]
+
+
+def test_forced_row_security_warns_for_the_owner(db: Database, admin: dict[str, Any]) -> None:
+    secure(db, "ALTER TABLE s.t FORCE ROW LEVEL SECURITY; ALTER TABLE s.u ENABLE ROW LEVEL SECURITY")
+    result = db.reconcile({"assertions": [must("owner", "read")]}, **admin)
+    assert [each["objects"] for each in result.find_findings("assertion_row_security")] == [["s.t"]]
+
+
+def test_retirement_does_not_drop_a_required_table(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE TABLE s.feed (id int); ALTER TABLE s.feed OWNER TO ben; GRANT SELECT ON s.feed TO ann")
+    db.sql("GRANT ben TO adm" if admin else "SELECT")
+    retirement = {"role": "ben", "drop_owned": True}
+    manifest = {"retirements": [retirement], "assertions": [must("ann", "read", schema="s", name="feed")]}
+    db.fails(manifest, "assertion_failed", "after the plan", **admin)
+
+
+def test_hint_offers_a_group_no_table_that_is_closed_to_its_member(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("GRANT editors TO ann")
+    manifest = {"grants": [select_entry("ann", "t", state="absent")], "assertions": [must("editors", "read")]}
+    assert follow_hints(db, manifest, admin)["assertions"][0]["object"]["except"] == ["t"]
+    assert can(db, "ann", "TABLE s.u") and not can(db, "ann", "TABLE s.t")

@@ -43,6 +43,16 @@ ROW_CASES = {
         " CREATE VIEW s.v AS TABLE s.t",
         ["s.v"],
     ),
+    "restrictive": (
+        "ALTER POLICY own ON s.t USING (true); CREATE POLICY mine ON s.t AS RESTRICTIVE USING (note = current_user);"
+        " CREATE VIEW s.v AS TABLE s.t",
+        ["s.v"],
+    ),
+    "restrictive-forced": (
+        "ALTER TABLE s.t FORCE ROW LEVEL SECURITY; ALTER POLICY own ON s.t USING (id > 0);"
+        " CREATE POLICY mine ON s.t AS RESTRICTIVE TO ann USING (note = current_user); CREATE VIEW s.v AS TABLE s.t",
+        ["s.v"],
+    ),
     "owner without the privilege": ("CREATE VIEW s.v AS TABLE s.t; REVOKE SELECT ON s.t FROM owner", []),
     "child": ("CREATE TABLE s.v () INHERITS (s.t); INSERT INTO s.v TABLE s.t", ["s.v"]),
     "child with the policy": (
@@ -130,6 +140,11 @@ RULE_CASES = {
         "CREATE VIEW s.v AS TABLE s.t; CREATE RULE r AS ON INSERT TO s.v DO INSTEAD NOTHING",
         "INSERT INTO s.v VALUES (3, 'ben')",
         False,
+    ),
+    "also-updatable": (
+        "CREATE VIEW s.v AS TABLE s.t; CREATE RULE r AS ON INSERT TO s.v DO ALSO INSERT INTO s.u VALUES (NEW.id)",
+        "INSERT INTO s.v VALUES (3, 'ben')",
+        True,
     ),
     "audit of the table": (
         "CREATE RULE r AS ON INSERT TO s.t DO ALSO INSERT INTO s.u VALUES (NEW.id)",
@@ -451,3 +466,25 @@ def test_plan_says_if_a_restricted_role_can_truncate(db: Database, admin: dict[s
     assert is_green(db, manifest, admin)
     manifest["grants"] += list_offered([warning])
     assert not db.changes_nothing(manifest, **admin).find_findings("truncate_unrestricted")
+
+
+#: The function's attribute and statement, when its trigger on s.v fires, and whether ann can then give ben a row.
+TRIGGER_CASES = {
+    "definer": ("SECURITY DEFINER", "INSERT INTO s.t VALUES (NEW.*)", "INSTEAD OF INSERT ON s.v FOR EACH ROW", True),
+    "invoker": ("SECURITY INVOKER", "INSERT INTO s.t VALUES (NEW.*)", "INSTEAD OF INSERT ON s.v FOR EACH ROW", False),
+    "statement": ("SECURITY INVOKER", "NULL", "BEFORE INSERT ON s.v", True),
+}
+
+
+@pytest.mark.parametrize("case", TRIGGER_CASES)
+def test_guard_agrees_with_the_rows_that_a_view_with_a_trigger_writes(
+    db: Database, admin: dict[str, Any], case: str
+) -> None:
+    security, statement, event, changes_ben = TRIGGER_CASES[case]
+    secure(
+        db,
+        f"CREATE FUNCTION p.fire() RETURNS trigger LANGUAGE plpgsql {security} AS 'BEGIN {statement}; RETURN NEW; END'",
+        f"CREATE VIEW s.v AS TABLE s.t; CREATE TRIGGER fire {event} EXECUTE FUNCTION p.fire()",
+    )
+    assert list_guarded(db, {"grants": [{**EVERYTHING, "privileges": "INSERT"}]}, admin) == ["s.v"] * changes_ben
+    assert can(db, "ann", "INSERT INTO s.v VALUES (3, 'ben')") == changes_ben

@@ -345,3 +345,12 @@ def test_names_in_an_export_do_not_keep_a_column_open(db: Database, tmp_path: Pa
     (warning,) = db.converge(manifest).find_findings("restriction_bypassed")
     assert warning["objects"] == ["s.v"]
     assert not can(db, "ann", "SELECT note FROM s.c")
+
+
+@pytest.mark.parametrize("others", [[], [accept("v", "ben", columns="remark")]], ids=["alone", "beside another role"])
+def test_key_for_one_revealing_column_of_a_view_does_not_cover_the_other(
+    db: Database, admin: dict[str, Any], others: list[dict[str, Any]]
+) -> None:
+    as_owner(db, "CREATE VIEW s.v AS SELECT id, note, note AS remark FROM s.t")
+    manifest = {"grants": [EVERYTHING, HIDE, accept("v", columns="note"), *others]}
+    assert [(guard["roles"], guard["objects"]) for guard in find_guards(db, manifest, admin)] == [(["ann"], ["s.v"])]

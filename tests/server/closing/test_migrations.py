@@ -139,6 +139,10 @@ HARMLESS = {
     "new table after a drop": Case(WAGES, ABSENT, ["DROP TABLE s.wages", "CREATE TABLE s.new (id int)"], "* FROM s.new"),
     # The harness makes the server reuse the lowest free OID.
     "new table with a low OID": Case(WAGES, ABSENT, ["CREATE TABLE s.newer ()", "", "DROP TABLE s.t", "CREATE TABLE s.new ()"], "* FROM s.new"),
+    # An OID is free once its row is vacuumed and its file is removed. A view has no file.
+    "wraparound": Case(
+        f"CREATE VIEW s.gap AS SELECT; {WAGES}", all_except("wage*"), ["CREATE TABLE s.newer ()", "", "DROP VIEW s.gap", "VACUUM pg_class", "CREATE TABLE s.tmp ()", "ALTER TABLE s.tmp RENAME TO new"], "* FROM s.new"
+    ),
     "new view of an excepted table": Case(WAGES, all_except("wages"), ["CREATE VIEW s.new AS TABLE s.wages"], "* FROM s.new"),
     "open table rebuilt beside an unused pattern": Case(
         WAGES, all_except("*_old"), ["CREATE TABLE s.new (id int PRIMARY KEY)", "DROP TABLE s.t; ALTER TABLE s.new RENAME TO t"], "* FROM s.t"
@@ -358,3 +362,16 @@ def test_closed_function_stays_closed(db: Database, admin: dict[str, Any], migra
     as_owner(db, migration)
     guards = find_guards(db, {"grants": grants}, admin)
     db.changes_nothing({"grants": grants + list_offered(guards)}, **admin)
+
+
+def test_column_that_is_closed_to_updates_stays_so_in_a_renamed_table(db: Database, admin: dict[str, Any]) -> None:
+    grants = [{**entry, "privileges": "UPDATE"} for entry in hide(if_exists=True)]
+    manifest = migrate(db, admin, Case(WAGES, grants, [RENAME], ""), is_listed=True)
+    (guard,) = find_guards(db, manifest, admin)
+    assert "would gain UPDATE on s.staff (pay)" in guard["message"]
+
+
+def test_entry_for_one_column_of_a_twin_does_not_excuse_the_whole_table(db: Database, admin: dict[str, Any]) -> None:
+    grants = [*all_except("wages"), select_entry("ann", "copy", columns="year", if_exists=True)]
+    manifest = migrate(db, admin, Case(WAGES, grants, ["CREATE TABLE s.copy AS TABLE s.wages"], ""), is_listed=True)
+    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.copy"]]

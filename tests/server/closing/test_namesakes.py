@@ -252,3 +252,27 @@ def test_default_privilege_must_not_defeat_future_false(db: Database, admin: dic
     assert is_green(db, manifest, admin)
     as_owner(db, HISTORY)
     assert not can(db, "ann", "TABLE s.history")
+
+
+def test_consent_on_a_pattern_covers_only_the_tables_that_match(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, HISTORY, "CREATE TABLE s.backup (note text)")
+    manifest = add_entries(MANIFEST, [select_entry("ann", "hist*", columns="note", allow_bypass=True)])
+    assert [guard["objects"] for guard in find_guards(db, manifest, admin)] == [["s.backup"]]
+
+
+def test_consent_grants_the_column_that_its_role_does_not_inherit(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, HISTORY)
+    db.sql("ALTER ROLE ann NOINHERIT; GRANT editors TO ann")
+    grants = [HIDING, select_entry("editors", "history"), {**EVERY_NOTE, **select_entry("ann", "history")}]
+    db.converge({"grants": grants}, **admin)
+    assert can(db, "ann", "SELECT note FROM s.history")
+
+
+def test_default_privilege_of_a_declared_group_must_not_defeat_future_false(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    as_owner(db, "ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO editors")
+    db.sql("GRANT editors TO ann")
+    manifest = {**MANIFEST, "roles": [{"name": "editors"}], "memberships": [{"role": "editors", "members": "ann"}]}
+    (finding,) = find_open(db, manifest, admin)
+    assert finding["message"].endswith("despite future: false")

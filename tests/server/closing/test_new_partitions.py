@@ -157,3 +157,19 @@ def test_new_partition_hides_no_drift_in_another_part(db: Database, admin: dict[
     assert not is_green(db, manifest, options)
     assert not db.reconcile(manifest, **options).failed
     assert [can(db, name, "TABLE s.r_p2") for name in ("ann", "ben")] == [False, True]
+
+
+def test_partition_is_drift_if_the_pattern_covers_future_tables(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"grants": [{**EVERYTHING, "object": {**EVERYTHING["object"], "except": "u"}, "future": True}]}
+    assert not db.reconcile(manifest, **admin).failed
+    as_owner(db, NEXT, "REVOKE ALL ON s.r_p2 FROM ann")
+    assert not is_green(db, manifest, admin)
+
+
+def test_public_does_not_get_a_partition_that_is_closed_to_one_role(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "DROP TABLE s.r_p1")
+    manifest = {"grants": [*give_to("PUBLIC"), select_entry("ann", "r_p*", state="absent")]}
+    assert not db.reconcile(manifest, approve=True, **admin).failed
+    as_owner(db, NEXT)
+    db.changes_nothing(manifest, **admin)
+    assert not can(db, "ann", "TABLE s.r_p2")

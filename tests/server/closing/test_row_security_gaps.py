@@ -66,3 +66,17 @@ def test_message_names_a_rule_as_the_cause(db: Database, admin: dict[str, Any]) 
     assert guard["message"] == 'role "ann" would be able to bypass row security on s.t, because of a rule'
     assert "state: absent" not in guard["hint"]
     assert list_guarded(db, manifest, admin) == ["s.t"]
+
+
+def test_disabled_policy_for_writes_counts(db: Database, admin: dict[str, Any]) -> None:
+    secure(db, "CREATE POLICY every ON s.t FOR SELECT USING (true)", DISABLE)
+    assert list_guarded(db, {"grants": [select_entry("ann", "t", privileges=["SELECT", "DELETE"])]}, admin) == ["s.t"]
+
+
+def test_consent_to_read_a_rebuilt_table_does_not_cover_writes(db: Database, admin: dict[str, Any]) -> None:
+    secure(db, "GRANT SELECT, DELETE ON s.t TO ann")
+    as_owner(db, "ALTER TABLE s.t RENAME TO old; CREATE TABLE s.t (LIKE s.old)")
+    grants = [select_entry("ann", "t", allow_bypass=True), select_entry("ann", "t", privileges="DELETE")]
+    manifest = {"schemas": [{"name": "s"}], "roles": [{"name": "ann", "login": True}], "ignore_roles": "*"}
+    (guard,) = find_guards(db, {**manifest, "grants": grants}, admin)
+    assert "would lose DELETE on s.old" in guard["message"]

@@ -284,3 +284,17 @@ def test_tenants_repeat_neither_shared_routes_nor_long_lists(db: Database, tmp_p
         ("t07_bi", f"the same as in row number {first['number']}"),
         ("t07_bi", f"see {everywhere}"),
     ]
+
+
+def test_review_lists_the_logins_that_can_read_the_files_or_grant_themselves_access(
+    db: Database, tmp_path: Path
+) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.sql("GRANT pg_read_server_files TO ann; CREATE ROLE standby REPLICATION ROLE ben; REVOKE ALL ON s.t FROM owner")
+    routes = list_routes(review(db, tmp_path, {"grants": [HIDE]}, check=True))
+    assert {(login, role) for login, _route, role, _through in routes} == {
+        ("postgres", "postgres"),
+        ("ann", "pg_read_server_files"),
+        ("ben", "standby"),
+        ("owner", "owner"),
+    }

@@ -315,3 +315,16 @@ def test_only_what_uses_a_foreign_table_as_its_owner_needs_a_user_mapping(db: Da
         assert "s.named" not in db.fails(manifest, "unsafe_plan", "s.rates", "no user mapping", check_too=False).msg
     else:
         assert db.reconcile(manifest).changed
+
+
+def test_retirement_of_the_owner_of_a_foreign_view_needs_a_user_mapping(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE keeper; CREATE ROLE former IN ROLE keeper; CREATE SCHEMA s AUTHORIZATION keeper",
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w; CREATE USER MAPPING FOR former SERVER far",
+        "CREATE FOREIGN TABLE s.remote (id int) SERVER far; ALTER TABLE s.remote OWNER TO keeper",
+        "CREATE VIEW s.rates AS TABLE s.remote; ALTER VIEW s.rates OWNER TO former",
+    )
+    manifest = {"retirements": [{"role": "former", "reassign_owned_to": "keeper", "drop_owned": True}]}
+    db.fails(manifest, "unsafe_plan", "s.rates", 'no user mapping for server "far"', check_too=False)
+    db.sql("CREATE USER MAPPING FOR keeper SERVER far")
+    assert "no user mapping" not in db.reconcile(manifest).text

@@ -196,3 +196,9 @@ def test_manifest_alone_decides_after_leaving_the_directory(firm: Firm) -> None:
     assert firm.check_drift() == "" and firm.apply().skipped_changes == []
     next(role for role in firm.shared["roles"] if role["name"] == "ines")["member_of"] = "staff"
     assert not firm.apply().failed and firm.list_groups("ines") == {"staff"}
+
+
+def test_entry_that_only_disables_a_user_leaves_its_memberships_to_the_directory(firm: Firm) -> None:
+    firm.shared["roles"].append({"name": "olaf", "login": False})
+    assert not firm.apply().failed
+    assert not firm.can_log_in("olaf") and firm.list_groups("olaf") == {"desk", "staff"}

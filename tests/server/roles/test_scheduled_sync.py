@@ -316,3 +316,30 @@ def test_output_has_the_scripts_but_no_report(firm: Firm, tmp_path: Path) -> Non
     firm.teams["pay"].append("uma")
     assert not firm.sync(output_dir=str(tmp_path)).failed
     assert {path.suffix for path in tmp_path.rglob("*") if path.is_file() and not path.name.startswith(".")} == {".sql"}
+
+
+def test_unapproved_edit_does_not_lift_the_expiry_of_a_user(firm: Firm) -> None:
+    firm.shared["roles"].append({"name": "olaf", "login": True, "until": SOON})
+    firm.approve()
+    pass_expiries(firm.db)
+    del firm.shared["roles"][2]["until"]
+    assert not firm.sync().failed
+    assert not firm.can_log_in("olaf") and firm.list_groups("olaf") == set()
+
+
+@pytest.mark.versions(min=16)
+def test_membership_that_an_entry_restricts_waits_for_an_apply(firm: Firm) -> None:
+    firm.shared["memberships"] = [{"role": "pay", "members": {"name": "ines", "inherit": False}}]
+    firm.teams["pay"].append("ines")
+    result = firm.sync()
+    assert not result.failed and list_waiting(result), result
+    assert not firm.can_read("ines", "wages")
+
+
+def test_sessions_of_a_leaver_can_be_terminated(firm: Firm) -> None:
+    firm.terminates_sessions = True
+    sessions = [firm.db.connect(name) for name in ("ines", "olaf")]
+    firm.teams["desk"].remove("olaf")
+    assert not firm.sync().failed
+    query = "SELECT usename::text FROM pg_stat_activity WHERE pid = ANY(%s)"
+    assert firm.db.query(query, [session.info.backend_pid for session in sessions]) == [("ines",)]

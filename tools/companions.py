@@ -89,9 +89,7 @@ def _fetch_from_ansible(requirement: str, collections: tuple[str, ...], python: 
         if missing:
             _DIRECTORY.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
-                # The package requires the Python of the newest ansible-core, but these collections do not.
-                options = (*_PIP_OPTIONS, "--ignore-requires-python", "--dest", scratch)
-                _run(log, python, "-m", "pip", "download", *options, requirement)
+                _run(log, python, "-m", "pip", "download", *_PIP_OPTIONS, "--dest", scratch, requirement)
                 _unpack_collections(next(Path(scratch).glob("*.whl")), missing, Path(scratch))
                 for collection in missing:
                     (directory / collection).parent.mkdir(parents=True, exist_ok=True)

@@ -20,8 +20,8 @@ class CoreRelease:
 
     Attributes:
         version: The full version, such as "2.16.20".
-        python_minors: The minor versions of Python 3 that it supports.
-        overrides: Pins for the dependencies that are too new for it in `python.txt`.
+        python_minors: The minor versions of Python 3 that it can be tested with.
+        overrides: Pins for the dependencies that are too new in `python.txt`, for it or for the oldest of these versions.
     """
 
     version: str

@@ -4,7 +4,7 @@
 
 """Adapt the tools to this machine: its Python interpreters and the user's package index.
 
-This module uses only the standard library, because it runs before nox is installed.
+This module runs before nox is installed, with the user's `python3`, so it uses only the standard library of Python 3.9.
 """
 
 from __future__ import annotations
@@ -17,14 +17,17 @@ import sys
 from functools import cache
 from pathlib import Path
 
-from layout import BUILD
-from lockfiles import read_core_releases
+from layout import BUILD, ROOT
 
-#: The minor versions of Python 3 that a locked ansible-core supports. Python 3.9 only runs the modules.
-PYTHON_MINORS = range(10, read_core_releases()[-1].python_minors.stop)
+#: The version of Python that the development tools run on, such as "3.15".
+PYTHON_VERSION = (ROOT / ".python-version").read_text(encoding="utf-8").strip()
+_MINOR = int(PYTHON_VERSION.removeprefix("3."))
 
 #: Later versions are a last resort, because the locked packages may have no wheels for them.
-_NEWER_MINORS = range(PYTHON_MINORS.stop, 40)
+_NEWER_MINORS = range(_MINOR + 1, 40)
+
+#: Earlier versions only test the collection, with an older ansible-core or as the Python of a managed host.
+_OLDER_MINORS = range(9, _MINOR)
 
 #: uv does not read pip's configuration, so these settings are passed as environment variables.
 _UV_VARIABLES = {"index-url": "UV_DEFAULT_INDEX", "extra-index-url": "UV_INDEX", "cert": "SSL_CERT_FILE"}
@@ -50,7 +53,7 @@ def build_search_path() -> str:
 
 def _list_pyenv_directories(pyenv_root: Path) -> list[str]:
     directories: list[Path] = []
-    for minor in (*reversed(PYTHON_MINORS), *_NEWER_MINORS, 9):
+    for minor in (_MINOR, *reversed(_OLDER_MINORS), *_NEWER_MINORS):
         directories += sorted(pyenv_root.glob(f"versions/3.{minor}.*/bin"), reverse=True)
     return list(map(str, directories))
 
@@ -65,10 +68,14 @@ def find_python(minors: range) -> str | None:
 
 
 def require_python() -> str:
-    """Return the newest supported interpreter, or else a newer one. Exit if there is neither."""
-    python = find_python(PYTHON_MINORS) or find_python(_NEWER_MINORS)
+    """Return an interpreter of the version in `.python-version`, or else a newer one. Exit if there is neither."""
+    python = _find_interpreter(_MINOR) or find_python(_NEWER_MINORS)
     if python is None:
-        raise SystemExit("could not find Python 3.10 or later with the venv and ensurepip modules")
+        raise SystemExit(
+            f"could not find Python {PYTHON_VERSION} or later with the venv and ensurepip modules\n"
+            f'Hint: Install it, for example with "uv python install {PYTHON_VERSION}", and put python{PYTHON_VERSION} '
+            "on PATH. Only the demo and the development tools need this version."
+        )
     return python
 
 

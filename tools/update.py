@@ -27,6 +27,9 @@ _PYTHON = VENVS / "nox" / "bin" / "python"
 #: The release of the `ansible` package that provides collections for the tests. 13 is the last one with awx.awx.
 _ANSIBLE_PACKAGE = "ansible==13.*"
 
+#: No release of ansible-core is tested with a Python before 3.12, the newest that ansible-core 2.16 runs on.
+_OLDEST_PYTHON_MINOR = 12
+
 
 def run(*command: str | Path, stdin: str = "") -> list[str]:
     """Run a command with the user's package index, and return the lines of its output."""
@@ -37,19 +40,20 @@ def run(*command: str | Path, stdin: str = "") -> list[str]:
     return process.stdout.splitlines()
 
 
-def resolve(*arguments: str, stdin: str = "") -> list[str]:
-    """Return the pins that `uv pip compile` chooses."""
-    return run(_UV, "pip", "compile", "--quiet", "--no-header", "--no-annotate", *arguments, stdin=stdin)
+def resolve(*arguments: str, python: str = toolchain.PYTHON_VERSION, stdin: str = "") -> list[str]:
+    """Return the pins that `uv pip compile` chooses for a version of Python."""
+    options = ("--quiet", "--no-header", "--no-annotate", "--python-version", python)
+    return run(_UV, "pip", "compile", *options, *arguments, stdin=stdin)
 
 
 def resolve_group(group: str) -> list[str]:
-    """Return the pins for a dependency group in pyproject.toml, for every supported Python."""
-    return resolve("--universal", "--python-version", "3.10", "--group", group)
+    """Return the pins for a dependency group in pyproject.toml, for every platform."""
+    return resolve("--universal", "--group", group)
 
 
 def fetch_metadata(requirement: str) -> Message:
-    """Return the metadata of the newest wheel that satisfies a requirement, whichever Python it needs."""
-    options = ("--quiet", "--no-deps", "--only-binary", ":all:", "--python-version", "3.99")
+    """Return the metadata of the newest wheel that satisfies a requirement."""
+    options = ("--quiet", "--no-deps", "--only-binary", ":all:")
     with tempfile.TemporaryDirectory() as scratch:
         run(_PYTHON, "-m", "pip", "--disable-pip-version-check", "download", *options, "--dest", scratch, requirement)
         (wheel,) = Path(scratch).glob("*.whl")
@@ -64,10 +68,11 @@ def resolve_core_release(minor: int, shared_pins: set[str]) -> str:
     version = metadata["Version"]
     classifiers = "\n".join(metadata.get_all("Classifier", []))
     python_minors = sorted(map(int, re.findall(r":: Python :: 3\.(\d+)$", classifiers, re.MULTILINE)))
-    newest_python = f"3.{python_minors[-1]}"
+    oldest_python = f"3.{max(python_minors[0], _OLDEST_PYTHON_MINOR)}"
 
-    fields = [version, f"3.{python_minors[0]}", newest_python]
-    for pin in resolve("--python-version", newest_python, "-", stdin=f"ansible-core=={version}"):
+    fields = [version, oldest_python, f"3.{python_minors[-1]}"]
+    # The pins in python.txt can be too new for this release, or for its Python.
+    for pin in resolve("--group", "tests", "-", python=oldest_python, stdin=f"ansible-core=={version}"):
         if pin not in shared_pins and parse_package_name(pin) != "ansible-core":
             fields.append(pin)
     return " ".join(fields)
@@ -78,12 +83,8 @@ def resolve_core_releases(dev_pins: list[str]) -> list[str]:
     runtime = (ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8")
     oldest_minor = int(re.findall(r">=2\.(\d+)", runtime)[0])
     newest_minor = max(map(int, re.findall(r"^ansible-core==2\.(\d+)", "\n".join(dev_pins), re.MULTILINE)))
-
-    # Each release is tested with its newest Python, so pins that apply only to old ones do not count.
-    shared_pins = set()
-    for pin in dev_pins:
-        if "version < " not in pin:
-            shared_pins.add(pin.partition(" ;")[0])
+    # Where only the other tools hold a package back, the pin in python.txt works with every release too.
+    shared_pins = {pin.partition(" ;")[0] for pin in dev_pins + resolve_group("tests")}
     return [resolve_core_release(minor, shared_pins) for minor in range(oldest_minor, newest_minor + 1)]
 
 
@@ -111,15 +112,14 @@ def main() -> None:
     dev_pins = resolve_group("dev")
     nox_pins = resolve_group("nox")
     core_releases = resolve_core_releases(dev_pins)
-    ansible_pins = resolve("--no-deps", "--python-version", "3.12", "-", stdin=_ANSIBLE_PACKAGE)
+    ansible_pins = resolve("--no-deps", "-", stdin=_ANSIBLE_PACKAGE)
     newest_ansible = f"ansible=={fetch_metadata('ansible')['Version']}"
     postgresql_releases = resolve_postgresql_releases(dev_pins)
 
     write_lock("python.txt", "The Python packages for the dependency groups in pyproject.toml.", dev_pins)
     write_lock("nox.txt", "nox and uv, which install the other environments and run the checks.", nox_pins)
-    write_lock(
-        "ansible-core.txt", "Release, oldest and newest Python, and pins that override python.txt.", core_releases
-    )
+    title = "Release, oldest and newest Python to test it with, and pins that override python.txt."
+    write_lock("ansible-core.txt", title, core_releases)
     write_lock("collections.txt", "The ansible package, which provides other collections for the tests.", ansible_pins)
     title = "The newest ansible package, which provides community.postgresql for the benchmark."
     write_lock("benchmark.txt", title, [newest_ansible])

@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
           persist-credentials: false
-      # The modules run on Python 3.9, the oldest ansible-core needs 3.12 or earlier, and the newest 3.13 or later.
+      # The modules run on Python 3.9, the older releases of ansible-core on 3.12, and the tools on 3.15.
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
           python-version: |

@@ -126,8 +126,8 @@ PYTHON = toolchain.require_python()
 OLDEST_SERVER = servers.SUPPORTED[0]
 
 CORES = read_core_releases()
-#: With a Python that is newer than any release supports, the development environment has the newest release.
-RUNNABLE_CORES = [core for core in CORES if toolchain.find_python(core.python_minors)] or CORES[-1:]
+#: The development environment has the newest release. The others need an older Python.
+RUNNABLE_CORES = [core for core in CORES if core is CORES[-1] or toolchain.find_python(core.python_minors)]
 
 
 # Helpers
@@ -599,8 +599,8 @@ def define_skipped_core_check(core: CoreRelease) -> None:
     @check(f"ansible-{core.series}", requires=(), part="ansible")
     def skip_core(session: nox.Session) -> None:
         """Report that this machine has no Python for a release of ansible-core."""
-        minors = core.python_minors
-        record_skip(session, f"ansible-core {core.series} requires Python 3.{minors[0]} to 3.{minors[-1]}")
+        versions = " or ".join(f"3.{minor}" for minor in core.python_minors)
+        record_skip(session, f"testing ansible-core {core.series} requires Python {versions}")
 
 
 for core in CORES:

@@ -1,5 +1,6 @@
 # Everything is created under .build/. CONTRIBUTING.md lists the prerequisites, and noxfile.py defines the checks.
-PYTHON ?= python3
+# Python 3.9 or later can start the tools, which then look for the version in .python-version.
+PYTHON ?= $(shell python3 -c 'import sys; sys.exit(sys.version_info < (3, 9))' && echo python3 || echo python$$(cat .python-version))
 NOX = $(PYTHON) tools/run_nox.py
 SUITE = $(PYTHON) tools/run_suite.py
 BIN = .build/venvs/dev/bin

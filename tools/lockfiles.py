@@ -21,7 +21,7 @@ class CoreRelease:
     Attributes:
         version: The full version, such as "2.16.20".
         python_minors: The minor versions of Python 3 that it can be tested with.
-        overrides: Pins for the dependencies that are too new in `python.txt`, for it or for the oldest of these versions.
+        overrides: Pins for the dependencies that are too new in `python.txt`, for it or for its Python.
     """
 
     version: str

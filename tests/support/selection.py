@@ -14,9 +14,6 @@ from typing import Any
 
 import pytest
 
-#: The number of cases that CI runs of a server test that is neither `slow` nor `always`.
-SAMPLE_SIZE = 2
-
 
 def derive_number(test_id: str) -> int:
     """Return a 64-bit number that depends only on the test ID."""
@@ -34,13 +31,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def _limit_cases(item: pytest.Item, has_server: bool) -> int | None:
-    """Return how many cases of this item's kind CI runs, or None for all of them."""
+    """Return how many cases of this item's test CI runs on one version, or None for all of them."""
     slow = list(item.iter_markers("slow"))
     if slow:
         return 1 if all(mark.kwargs.get("ci", True) for mark in slow) else 0
-    if has_server and not item.get_closest_marker("always"):
-        return SAMPLE_SIZE
-    return None
+    if not has_server or item.get_closest_marker("always"):
+        return None
+    # Two cases in all, on one version or on two.
+    return 1 if item.get_closest_marker("each_version") else 2
 
 
 # Runs last, so that it never picks a case that the PostgreSQL version rules out.

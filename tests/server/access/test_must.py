@@ -197,6 +197,7 @@ def test_hint_lasts_through_migrations_in_an_unlisted_schema(
     assert is_green(db, manifest, admin)
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(
     "sections",
     [

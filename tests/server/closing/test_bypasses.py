@@ -315,6 +315,7 @@ def test_run_without_changes_does_not_wait_for_an_unrelated_view(db: Database) -
         assert is_green(db, manifest, {})
 
 
+@pytest.mark.always
 @pytest.mark.each_version
 @pytest.mark.parametrize("case", RULE_CASES)
 def test_guard_agrees_with_the_rows_that_a_rule_writes(db: Database, admin: dict[str, Any], case: str) -> None:
@@ -476,6 +477,7 @@ TRIGGER_CASES = {
 }
 
 
+@pytest.mark.always
 @pytest.mark.parametrize("case", TRIGGER_CASES)
 def test_guard_agrees_with_the_rows_that_a_view_with_a_trigger_writes(
     db: Database, admin: dict[str, Any], case: str

@@ -52,6 +52,7 @@ def list_accepted(manifest: dict[str, Any]) -> list[tuple[Any, Any]]:
     return [(each["privileges"], each["object"]["name"]) for each in manifest["grants"] if each.get("allow_bypass")]
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(
     ("entries", "is_accepted"),
     [

@@ -137,9 +137,7 @@ HARMLESS = {
     "new table": Case(WAGES, all_except("wages"), ["CREATE TABLE s.new (year int)"], "* FROM s.new"),
     "new table with the only column of a closed one": Case(WAGES, all_except("u"), ["CREATE TABLE s.new (id int)"], "* FROM s.new"),
     "new table after a drop": Case(WAGES, ABSENT, ["DROP TABLE s.wages", "CREATE TABLE s.new (id int)"], "* FROM s.new"),
-    # The harness makes the server reuse the lowest free OID.
-    "new table with a low OID": Case(WAGES, ABSENT, ["CREATE TABLE s.newer ()", "", "DROP TABLE s.t", "CREATE TABLE s.new ()"], "* FROM s.new"),
-    # An OID is free once its row is vacuumed and its file is removed. A view has no file.
+    # The harness makes the server reuse the lowest OID whose row is vacuumed and whose file is removed. A view has no file.
     "wraparound": Case(
         f"CREATE VIEW s.gap AS SELECT; {WAGES}", all_except("wage*"), ["CREATE TABLE s.newer ()", "", "DROP VIEW s.gap", "VACUUM pg_class", "CREATE TABLE s.tmp ()", "ALTER TABLE s.tmp RENAME TO new"], "* FROM s.new"
     ),
@@ -221,7 +219,7 @@ def test_closed_data_stays_closed(db: Database, admin: dict[str, Any], name: str
     assert is_green(db, manifest, admin)
 
 
-@pytest.mark.smoke
+@pytest.mark.always
 @pytest.mark.parametrize("name", HARMLESS)
 def test_ordinary_migration_needs_no_approval(db: Database, admin: dict[str, Any], name: str) -> None:
     manifest = migrate(db, admin, HARMLESS[name], is_listed=True)

@@ -79,6 +79,7 @@ SOURCES = {
 }  # fmt: skip
 
 
+@pytest.mark.always
 @pytest.mark.smoke
 @pytest.mark.parametrize("source", SOURCES)
 def test_consent_plans_no_sql_and_covers_one_column(db: Database, admin: dict[str, Any], source: str) -> None:

@@ -30,6 +30,7 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return options
 
 
+@pytest.mark.always
 @pytest.mark.parametrize(
     "grants",
     [

@@ -82,6 +82,7 @@ def paused(db: Database, patch: Patch, manifest: dict[str, Any], **options: Any)
 BEFORE_MAIN_COMMIT = partial(preludes.signal_before_commit, MAIN, signal.SIGSTOP)
 
 
+@pytest.mark.always
 @EACH_COMMIT
 @pytest.mark.parametrize("wanted", ["old-password", "new-password"])
 def test_crash_prolongs_nothing_and_skips_no_password(

@@ -21,7 +21,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.playbooks import Played, play
 from tests.support.state_store import EXPIRED_ONLY, pass_expiries
 
-pytestmark = pytest.mark.each_version
+pytestmark = [pytest.mark.always, pytest.mark.each_version]
 
 PASSWORD, KEY = "un-guess-able-1", "k-0123456789abcdef0123"
 SECRETS = {"passwords": {"app": PASSWORD}, "fingerprint_key": KEY}

@@ -119,3 +119,26 @@ def test_other_tasks_ignore_an_invalid_database_unless_they_name_it(db: Database
     assert db.reconcile(manifest, **named).error_code == "unsafe_plan"
     assert "invalid database" in db.access_info({}, roles=["ben"], **named).text
     assert "invalid database" in db.run_export(**{**named, "databases": ["copy"]}).text
+
+
+@pytest.mark.parametrize("missing", ["table", "database"])
+def test_failed_job_reports_its_revocations_after_a_second_visit(
+    db: Database, admin_login: AdminLogin, missing: str
+) -> None:
+    """After a failure, the job visits the databases again, and the partition is still blocked."""
+    options = create_shop(db, admin_login)
+    db.sql("SET ROLE owner; CREATE TABLE s.p (i int) PARTITION BY LIST (i); CREATE TABLE s.p1 PARTITION OF s.p DEFAULT; RESET ROLE")  # fmt: skip
+    assert db.reconcile({"grants": [select_entry("ben", "p", SOON), select_entry("ben", "u", SOON)]}, **options).changed
+    db.sql("GRANT SELECT ON s.p1 TO ben")
+    pass_expiries(db)
+    if missing == "table":
+        options["grants"] = [select_entry("ben", "gone")]
+    else:
+        options.update(databases={db.name: {}, "rebuilt": {}}, login_db=None)
+
+    db.connect().execute("BEGIN; GRANT INSERT ON s.p1 TO editors")
+    result = db.reconcile({}, **EXPIRED_ONLY, **options, lock_timeout=1)
+    assert (result.error_code, result["committed_databases"]) == ("partially_applied", [db.name])
+    assert not db.value("SELECT has_table_privilege('ben', 's.u', 'SELECT')")
+    assert len(result.find_statements('^REVOKE SELECT .*"u"')) == 1
+    assert result["state_changes"]

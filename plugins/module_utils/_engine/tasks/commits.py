@@ -61,12 +61,6 @@ class CommitLog:
         """Record a commit. Any thread may call this."""
         self._commits.append(commit)
 
-    def mark_rendered(self, part: str, name: str) -> None:
-        """Record that the result with this name includes a part's commits so far."""
-        for commit in self._commits:
-            if commit.part == part:
-                commit.name, commit.is_rendered = name, True
-
     def list_commits(self) -> list[Commit]:
         """Return the commits in an order that does not depend on the timing of threads, rendered ones first."""
         # The plan of a new database includes its creation.

@@ -101,7 +101,7 @@ class TemporaryAccessTask(WritingTask):
         if not outcome.changed:
             result.add_temporary_access()
         run.result = result.values
-        self.commits.mark_rendered(run.part, outcome.name)
+        run.mark_rendered(outcome.name)
         return result
 
     def _make_goal(self, run: DatabaseRun, part: Part, databases: Collection[str]) -> GrantTemporaryAccess:

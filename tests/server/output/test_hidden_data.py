@@ -220,7 +220,7 @@ def test_review_lists_the_namesakes_of_a_column_whose_table_is_missing(db: Datab
     create_shop(db, lambda *_roles: {})
     as_owner(db, "ALTER TABLE s.t RENAME TO history; GRANT SELECT ON s.history TO ben")
     rows = review(db, tmp_path, {"grants": [{**HIDE, "role": "ann", "if_exists": True}]}, check=True)
-    assert {(row["table"], row["column"], row["hidden from"]) for row in rows} == {("(missing table)", "note", "ann")}
+    assert {(row["table"], row["column"], row["hidden from"]) for row in rows} == {("(missing)", "note", "ann")}
     assert ("ben", "namesake", "ben", "s.history") in list_routes(rows)
     assert (
         "s.history" in OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8").partition("(missing")[2]

@@ -34,7 +34,7 @@ _MAX_REPEATED_TABLES = 10
 _TABLES_PER_ITEM = 100
 
 #: Stands for the table of a hidden name that only namesakes have.
-_MISSING_TABLE = "(missing table)"
+_MISSING_TABLE = "(missing)"
 
 
 class _Row(NamedTuple):

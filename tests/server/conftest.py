@@ -90,11 +90,20 @@ def _assign_versions(test: pytest.Item, tier: str) -> list[int]:
         # The oldest version differs most from the others.
         oldest, *later = fitting
         versions = [oldest, *(in_smoke or [later[number % len(later)]])]
+        if "slow" in marks and not in_smoke:
+            versions = [versions[number // len(later) % 2]]
     else:
         versions = in_smoke or [fitting[number % len(fitting)]]
     if tier == "rest":
         return [version for version in versions if version not in in_smoke]
     return versions
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """In the tier ``smoke``, skip the files without that mark, because importing them takes every worker long."""
+    if config.getoption("--tier") == "smoke" and collection_path.match("test_*.py"):
+        return "mark.smoke" not in collection_path.read_text(encoding="utf-8") or None
+    return None
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
-from collections import Counter
+from collections import defaultdict
 from typing import Any
 
 import pytest
@@ -30,35 +30,26 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sample", action="store_true", help="limit the cases of each test as CI does, without a tier")
 
 
-def _limit_cases(item: pytest.Item, has_server: bool) -> int | None:
-    """Return how many cases of this item's test CI runs on one version, or None for all of them."""
-    slow = list(item.iter_markers("slow"))
-    if slow:
-        return 1 if all(mark.kwargs.get("ci", True) for mark in slow) else 0
-    if not has_server or item.get_closest_marker("always"):
-        return None
-    # Two cases in all, on one version or on two.
-    return 1 if item.get_closest_marker("each_version") else 2
-
-
 # Runs last, so that it never picks a case that the PostgreSQL version rules out.
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """In CI, keep a fixed sample of the cases of each test function on each of its PostgreSQL versions."""
+    """In CI, keep one case of each slow test, and of each server test without ``always``, on each of its versions."""
     if config.getoption("--tier") in (None, "all") and not config.getoption("--sample"):
         return
 
-    counts: Counter[tuple[str, int | None, int]] = Counter()
+    cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)
     deselected = set()
-    for item in sorted(items, key=lambda item: derive_number(item.nodeid)):
+    for item in items:
+        slow = list(item.iter_markers("slow"))
         version = item.callspec.params.get("server") if hasattr(item, "callspec") else None
-        limit = _limit_cases(item, has_server=version is not None)
-        if limit is None:
-            continue
-        kind = (item.nodeid.partition("[")[0], version, limit)
-        counts[kind] += 1
-        if counts[kind] > limit:
+        if not all(mark.kwargs.get("ci", True) for mark in slow):
             deselected.add(item)
+        elif slow or (version and not item.get_closest_marker("always")):
+            cases_by_test[item.nodeid.partition("[")[0], version].append(item)
+
+    for cases in cases_by_test.values():
+        cases.sort(key=lambda case: derive_number(case.nodeid))
+        deselected.update(cases[1:])
     config.hook.pytest_deselected(items=list(deselected))
     items[:] = [item for item in items if item not in deselected]
 

@@ -193,6 +193,7 @@ def check_access(connection: psycopg.Connection[Any], version: int) -> Counter[s
     return counts
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_access_agrees_with_the_server(server: Cluster, runner: Runner, monkeypatch: pytest.MonkeyPatch) -> None:
     # No role in these examples becomes a superuser by running programs on the server.
@@ -278,6 +279,7 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
     return "changed" if changes else "unchanged"
 
 
+@pytest.mark.slow(ci=False)
 def test_a_plan_changes_access_as_predicted(server: Cluster, runner: Runner) -> None:
     outcomes: Counter[str] = Counter()
 

@@ -254,6 +254,7 @@ def is_allowed(connection: Connection, statement: str) -> bool:
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_each_type_of_dependency_agrees_with_the_server(connection: Connection) -> None:
     cases = {**BREAKING, **SURVIVING}

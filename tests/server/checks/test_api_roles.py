@@ -53,6 +53,7 @@ def read_roles(db: Database) -> Any:
     return db.query("SELECT r::text FROM pg_roles AS r ORDER BY oid"), db.edges()
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_recipe(project: Database, tmp_path: Path) -> None:
     fences = read_fences("how-to/managed-services.md")

@@ -119,6 +119,7 @@ PATTERN_RULES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_group_rules_lock_out_only_if_a_working_method_is_lost(db: Database, write_rules: WriteRules) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE team IN ROLE g")

@@ -195,6 +195,7 @@ def test_hint_for_admin_option_keeps_the_other_options(db: Database) -> None:
     assert db.query("SELECT pg_has_role('adm', 'r', 'USAGE'), pg_has_role('adm', 'r', 'SET')") == [(True, False)]
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("managed", [True, False])
 def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, managed: bool) -> None:

@@ -268,6 +268,7 @@ def test_many_leftovers_do_not_hide_the_plan(db: Database) -> None:
     assert any("280 more" in text for text in result.needs_attention)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_cluster_task_commits_every_part(db: Database) -> None:
     tenants = Tenants(db, ADMIN)
@@ -290,6 +291,7 @@ def test_cluster_task_commits_every_part(db: Database) -> None:
     assert not (result.failed or result.changed), result
 
 
+@pytest.mark.slow(ci=False)
 def test_playbooks_pass_the_pull_request_use_up_the_approval_and_report_drift(db: Database, tmp_path: Path) -> None:
     db.sql(OWN_SETTING)
     (tmp_path / "databases").mkdir()

@@ -120,6 +120,7 @@ def get_lock_warnings(result: Result) -> list[str]:
 # ---- below half the limit, near the limit, and above twice the limit
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.versions(min=18)
 def test_named_objects_are_counted_in_18_and_later(server: Cluster, runner: Runner) -> None:
@@ -145,6 +146,7 @@ def test_named_objects_are_not_counted_before_18(server: Cluster, runner: Runner
         assert not get_lock_warnings(db.converge(READER))
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.versions(min=18)
 def test_too_many_named_objects_fail_before_the_first_statement(
@@ -300,6 +302,7 @@ RESET ROLE;
 """
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_lock_count_matches_the_server(server: Cluster, runner: Runner) -> None:
     manifest = yaml.safe_load(ALL_KINDS)

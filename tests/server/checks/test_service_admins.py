@@ -66,6 +66,7 @@ def list_groups(db: Database, member: str) -> set[str]:
     return {edge[0] for edge in db.edges() if edge[1] == member}
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     "imitation",

@@ -278,6 +278,7 @@ def test_hint_names_a_superuser_only_where_one_is_needed(db: Database) -> None:
     assert "to a superuser" in privileged["hint"]
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("way", ["retire", "disable", "demote"])
 def test_another_superuser_keeps_the_rows_arriving(db: Database, way: str) -> None:
@@ -288,6 +289,7 @@ def test_another_superuser_keeps_the_rows_arriving(db: Database, way: str) -> No
     assert replicates(db)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("way", OFFBOARDING)
 def test_ordinary_login_keeps_the_rows_arriving(db: Database, admin: dict[str, Any], way: str) -> None:

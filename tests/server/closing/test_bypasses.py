@@ -375,6 +375,7 @@ def test_view_of_a_table_that_is_absent_from_a_pattern_stops_at_the_guard(
     assert (can(db, "ann", "TABLE s.t"), sees_ben(db)) == (False, True)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     ("definition", "is_closed"),

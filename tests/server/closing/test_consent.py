@@ -244,6 +244,7 @@ def test_key_for_a_whole_table_opens_no_hidden_column(
     assert not any(can(db, "ann", f"SELECT {column} FROM s.{table}") for column in ("note", "loud") for table in "tc")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_generated_column_is_hidden_with_its_source(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, GENERATED, "ALTER TABLE s.t ADD twice int GENERATED ALWAYS AS (2 * id) STORED")

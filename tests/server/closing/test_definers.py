@@ -31,6 +31,7 @@ def find_reported(db: Database, manifest: dict[str, Any], admin: dict[str, Any])
     return db.reconcile(manifest, check=True, **admin).find_findings("restriction_bypassed")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_closing_a_routine_keeps_it_for_its_other_callers(db: Database, admin: dict[str, Any]) -> None:
     db.converge(HIDDEN, **admin)

@@ -85,6 +85,7 @@ def check_protection(db: Database, *hidden: str) -> None:
     assert not any(can(db, "support", f"SELECT {column} FROM sales.customers") for column in ("*", *hidden))
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_guide_keeps_the_column_and_other_tenants_unreadable(
     db: Database, admin_login: AdminLogin, tmp_path: Path

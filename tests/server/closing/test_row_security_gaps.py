@@ -24,6 +24,7 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return create_shop(db, admin_login)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_disabled_policies_fail_the_drift_check(db: Database, admin: dict[str, Any]) -> None:
     secure(db, "CREATE VIEW s.v WITH (security_barrier) AS TABLE s.t")

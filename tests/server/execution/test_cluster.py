@@ -64,6 +64,7 @@ def test_patterns_skip_special_databases(db: Database) -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     ("fault", "clue"),

@@ -286,12 +286,14 @@ def test_timeout_moves_on_to_the_next_address_of_a_host(lab: Lab) -> None:
     assert lab.ask_task(environment, patch=partial(patches.add_address, UNUSED, STAGING)) == STAGING
 
 
+@pytest.mark.slow(ci=False)
 def test_timeout_moves_on_to_another_port_of_the_same_host(lab: Lab) -> None:
     with socket.create_server((STAGING, 0)) as listener:
         ports = f"port={listener.getsockname()[1]},{{port}}"
         lab.check(STAGING, f"host={{staging}},{{staging}} {ports} connect_timeout=2")
 
 
+@pytest.mark.slow(ci=False)
 def test_timeout_on_the_default_port_moves_on(lab: Lab) -> None:
     with socket.create_server((f"127.0.{os.getpid() % 250 + 1}.3", 5432)) as listener:
         lab.check(STAGING, f"host={listener.getsockname()[0]},{{staging}} port=,{{port}} connect_timeout=2")

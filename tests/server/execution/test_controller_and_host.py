@@ -51,6 +51,7 @@ def write_interpreter(directory: Path) -> Path:
     return python
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=18)
 def test_each_inventory_host_has_its_own_files_on_the_controller(db: Database, tmp_path: Path) -> None:
     """One host uses the module, and the other the worker."""

@@ -215,6 +215,7 @@ def test_libpq_finds_the_primary_after_a_switchover(project: Project, nodes: dic
     assert list_roles(nodes["pg2"]) == ["app"]
 
 
+@pytest.mark.slow(ci=False)
 def test_plan_from_a_standby_is_applied_on_the_primary(project: Project, nodes: dict[str, servers.Server]) -> None:
     # The expiry makes the plan create the state store.
     project.write("access/shop.yml", "roles: [{name: app, login: true, until: 2999-01-01}]")
@@ -233,6 +234,7 @@ def test_plan_from_a_standby_is_applied_on_the_primary(project: Project, nodes: 
 # ---- several environments
 
 
+@pytest.mark.slow(ci=False)
 def test_several_environments(project: Project, environments: dict[str, servers.Server]) -> None:
     project.place("all-environments.yml", environments)
     command = ("all-environments.yml", "-i", "environments.yml")
@@ -275,6 +277,7 @@ def test_hosts_keep_their_own_warnings_facts_and_exports(project: Project, db: D
     played.check_shows("already the destination of another export")
 
 
+@pytest.mark.slow(ci=False)
 def test_export_playbook_writes_a_file_for_each_host(project: Project, db: Database) -> None:
     variables = json.dumps({"pg_access_hosts": "all", "login_db": db.name})
     project.run("pg_access.reconcile.export", "-i", "environments.yml", "-e", variables)

@@ -37,6 +37,7 @@ def test_playbook_refuses_another_cluster(db: Database, tmp_path: Path, playbook
     assert db.roles() == set()
 
 
+@pytest.mark.slow(ci=False)
 def test_starter_applies_with_the_settings_of_its_inventory(db: Database, tmp_path: Path) -> None:
     shutil.copy(CHECKOUT / "examples/starter/site.yml", tmp_path)
     (tmp_path / "access.yml").write_text(MANIFEST, encoding="utf-8")

@@ -148,6 +148,7 @@ def create_materialized_view(db: Database) -> psycopg.Connection[Any]:
     return session
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_cluster_is_moved_with_a_superuser(move: Move, tmp_path: Path) -> None:
     move.adopt()

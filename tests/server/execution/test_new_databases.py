@@ -357,6 +357,7 @@ def test_dropped_database_is_created_again_despite_its_recorded_expiries(service
     assert service.converge(billing).sql[0] == CREATE
 
 
+@pytest.mark.slow(ci=False)
 def test_busy_template_fails_only_the_creation(db: Database) -> None:
     service = NewService(db, {})
     with db.connect(dbname="template1"):

@@ -57,6 +57,7 @@ def count_run(db: Database, manifest: dict[str, Any], *, check: bool) -> Counts:
     return Counts(main.round_trips + store.round_trips, len(result.sql))
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("has_store", [False, True])
 def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bool) -> None:

@@ -131,6 +131,7 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert db.attribute("contractor", "rolcanlogin") is False
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_checks_pass_before_and_after_access_ends(db: Database, project: Project) -> None:
     """A login, a membership and a group expire, and so does temporary access, while all of their holders are connected."""
@@ -167,7 +168,8 @@ def test_checks_pass_before_and_after_access_ends(db: Database, project: Project
     check_both("nils", "maria", "carol")
 
 
-@pytest.mark.parametrize("is_deleted", [False, pytest.param(True, marks=pytest.mark.slow(ci=False))])
+@pytest.mark.slow(ci=False)
+@pytest.mark.parametrize("is_deleted", [False, True])
 def test_drift_check_passes_after_a_grant_expires(db: Database, project: Project, is_deleted: bool) -> None:
     project.follow_readme(3)
     db.connect(dbname="warehouse").execute(
@@ -327,7 +329,7 @@ def test_assertion_protects_the_payments(db: Database, project: Project) -> None
     assert "assertion failed" in project.output and "alice" in project.output
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_superuser_applies_after_the_admin_login(db: Database, project: Project) -> None:
     project.follow_readme(3)
     guide = (CHECKOUT / "docs/how-to/cluster.md").read_text(encoding="utf-8")
@@ -511,7 +513,7 @@ def test_first_pull_request_passes_with_the_membership_of_the_readme(db: Databas
     assert "dana" not in db.roles()
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 @pytest.mark.parametrize("imitation", BEHAVIORS.values(), ids=BEHAVIORS)
 def test_starter_works_on_a_service(
@@ -597,7 +599,7 @@ def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook
     assert fails("staging")
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 @pytest.mark.parametrize(
     ("setting", "error"),

@@ -156,6 +156,7 @@ def test_admin_login_cannot_be_given_an_expiry(db: Database) -> None:
     db.fails(manifest, "self_protection", "once the new expiry passes", login_user="dba")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_every_object_type_expires_after_a_rename(db: Database) -> None:
     create_shop(db, lambda *_roles: {})

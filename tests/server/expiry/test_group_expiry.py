@@ -83,6 +83,7 @@ def test_admin_login_that_can_act_as_a_member_causes_no_warning(db: Database) ->
         assert result.changed and result.find_findings("sessions_outlast_expiry") == [], result
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_member_of_an_expired_superuser_cannot_become_it(db: Database) -> None:
     roles = [{"name": "dba", "superuser": True, "until": SOON}, {"name": "ines", "login": True, "member_of": "dba"}]
@@ -101,6 +102,7 @@ def test_past_date_is_an_ordinary_revocation(db: Database, admin: dict[str, Any]
     assert not has(db, "membership")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_plan_shows_who_will_lose_what_and_changes_no_option(db: Database, admin: dict[str, Any]) -> None:
     db.sql("ALTER ROLE ben NOINHERIT")
@@ -160,6 +162,7 @@ def test_admin_login_can_still_grant_on_the_tables_of_an_expired_owner(db: Datab
     db.connect("ann").execute("TABLE s.t")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_superuser_does_not_end_the_membership_of_the_usual_admin_login(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
@@ -303,6 +306,7 @@ def test_user_of_an_expired_directory_group_must_exist_for_another_manifest(
     assert result.error_code == "object_missing" and {each["role"] for each in result.problems} == {"kim"}, result
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_export_states_the_expiry_only_for_the_group(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE ann LOGIN")

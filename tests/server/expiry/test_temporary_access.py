@@ -560,6 +560,7 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_request_is_assessed_in_each_database_of_a_cluster(shop: Database, login: dict[str, Any]) -> None:
     for name in ("crm", "unmanaged", "locked"):
@@ -804,6 +805,7 @@ def test_loss_of_eligibility_lists_retained_objects(shop: Database) -> None:
     assert any("table home.copy" in text for text in result.warnings)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_only_harmless_reserved_roles_can_be_granted(shop: Database, login: dict[str, Any]) -> None:
     shop.sql("CREATE ROLE rds_superuser; CREATE ROLE team ROLE shop_editor")

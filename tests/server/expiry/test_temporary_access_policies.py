@@ -147,6 +147,7 @@ def test_plan_predicts_that_a_request_would_open_the_rows_of_a_view(shop: Shop) 
     assert shop.request(declare()).changed
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_new_group_is_checked_by_the_rules_of_its_version(shop: Shop) -> None:
     shop.db.sql("DROP ROLE fixer")
@@ -154,6 +155,7 @@ def test_new_group_is_checked_by_the_rules_of_its_version(shop: Shop) -> None:
     assert bool(shop.apply(manifest)) == shop.request(manifest).failed == (shop.db.version < 16)
 
 
+@pytest.mark.slow(ci=False)
 def test_privileges_on_the_database_are_reported_once(shop: Shop) -> None:
     database = {"type": "database", "name": shop.db.name}
     (warning,) = shop.apply(declare(entry("TEMPORARY", database)))
@@ -161,6 +163,7 @@ def test_privileges_on_the_database_are_reported_once(shop: Shop) -> None:
     assert shop.apply(declare({**entry("TEMPORARY", database, state="absent"), "role": ["fixer", "PUBLIC"]})) == []
 
 
+@pytest.mark.slow(ci=False)
 def test_reserved_parent_and_ownership_from_a_retirement(shop: Shop) -> None:
     shop.db.sql("GRANT pg_write_all_data TO team; GRANT team TO fixer; GRANT USAGE, CREATE ON SCHEMA s TO fixer")
     (warning,) = shop.apply(declare(schemas=[{"name": "s"}]))
@@ -171,6 +174,7 @@ def test_reserved_parent_and_ownership_from_a_retirement(shop: Shop) -> None:
     assert "owns 1 object" in warning["message"]
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("admin_login", ["superuser"], indirect=True)
 def test_transfer_of_objects_is_predicted(shop: Shop) -> None:
     shop.db.sql("GRANT fixer TO owner; CREATE TABLE s.own (); ALTER TABLE s.own OWNER TO fixer")
@@ -185,6 +189,7 @@ def test_ordinary_function_predicts_no_refusal(shop: Shop) -> None:
     assert shop.apply(declare(entry("EXECUTE", FUNCTION))) == []
 
 
+@pytest.mark.slow(ci=False)
 def test_databases_outside_the_task_count(shop: Shop) -> None:
     db = shop.db
     db.sql(f"CREATE DATABASE staging {db.cluster.template}")
@@ -220,6 +225,7 @@ def test_expired_privilege_does_not_count_in_check_mode(shop: Shop) -> None:
     assert plan.changed and plan.find_findings(REFUSED) == []
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("shop", [False, True], ids=["database", "cluster"], indirect=True)
 @pytest.mark.parametrize("admin_login", ["createrole"], indirect=True)
 @pytest.mark.each_version
@@ -259,6 +265,7 @@ def test_missing_connect_is_reported_by_the_plan_and_the_request(shop: Shop, inh
     db.connect("pat")
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_missing_connect_names_exactly_the_logins_that_lack_it(shop: Shop) -> None:
     db = shop.db

@@ -278,6 +278,7 @@ def survive_expiry(db: Database, kind: str) -> tuple[dict[str, Any], Session]:
     return admin, ann
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("kind", ["login", "membership", "temporary"])
 def test_failed_termination_is_retried(db: Database, kind: str) -> None:
@@ -301,6 +302,7 @@ def test_later_transaction_is_spared_without_the_set_option(db: Database) -> Non
     assert is_alive(ann)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
     """Before PostgreSQL 16, it could have run SET ROLE while it was hidden, which no earlier run has reported."""
@@ -321,6 +323,7 @@ def create_reviewer(db: Database, admin: dict[str, Any]) -> dict[str, Any]:
     return {**admin, "check": True, "login_user": "reader", "plan_for": "adm", "state_owner": "adm"}
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("kind", ["login", "membership", "temporary"])
 def test_reviewer_reports_only_a_session_that_is_known_to_be_too_old(db: Database, kind: str) -> None:
@@ -422,6 +425,7 @@ def test_nested_group_causes_a_warning_only_if_it_expires_later(
     check_warning_is_true(db, admin, db.converge(declare_team(until), approve=True, **admin), groups)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_expiring_group_can_join_a_permanent_one_without_a_warning(db: Database, admin: dict[str, Any]) -> None:
     team = {"name": "team", "until": SOON}
@@ -450,6 +454,7 @@ def test_undeclared_member_of_an_expiring_group_causes_a_warning(db: Database, a
     check_warning_is_true(db, admin, db.converge(manifest, approve=True, **admin), ["team"])
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_nested_group_causes_a_warning_if_additive_mode_skips_its_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.converge({"roles": [{"name": "team"}], "memberships": [{"role": "team", "members": "ann"}]}, **admin)
@@ -469,6 +474,7 @@ def test_warning_covers_every_level_of_nested_groups(
     check_warning_is_true(db, admin, result, groups)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("expiring", ["group", "membership"])
 def test_hint_for_a_nested_member_makes_the_expiry_effective(

@@ -99,6 +99,7 @@ def test_expiry_in_an_invalid_database_is_not_overdue(db: Database, admin: dict[
     assert list_warnings(db.reconcile(ELIGIBLE, **admin)) == []
 
 
+@pytest.mark.slow(ci=False)
 def test_other_tasks_ignore_an_invalid_database_unless_they_name_it(db: Database, admin: dict[str, Any]) -> None:
     db.sql("GRANT CONNECT ON DATABASE copy TO ben; ALTER ROLE ben IN DATABASE copy SET work_mem = '8MB'", INVALIDATE)
     manifest = {"memberships": [{"role": "editors", "members": "ben"}]}

@@ -125,6 +125,7 @@ def test_features_that_an_older_version_lacks_are_refused(
     target.fails(db.export(tmp_path)["manifest"], ("unsupported_version", "object_missing"), word)
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=17)
 def test_privileges_that_an_older_version_lacks_are_refused(db: Database, target: Database, tmp_path: Path) -> None:
     for database in (db, target):

@@ -298,6 +298,7 @@ def test_pattern_that_matches_nothing_leaves_the_file_unchanged(db: Database, tm
     assert f"{option}[1]" in warning
 
 
+@pytest.mark.slow(ci=False)
 def test_manifest_that_is_too_large_for_the_result_is_in_the_file(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE app; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO app")
     create_tables(db, "s", 5000, name="a_name_of_nearly_the_length_that_postgresql_permits")

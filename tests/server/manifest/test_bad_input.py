@@ -163,6 +163,7 @@ def _outcomes(db: Database, capsys: pytest.CaptureFixture[str]) -> Any:
             print(f"\nPostgreSQL {db.version}: {sum(outcomes.values())} runs: {dict(outcomes.most_common())}")
 
 
+@pytest.mark.slow(ci=False)
 def test_bad_input_changes_nothing_in_check_mode(db: Database, outcomes: Counter[str]) -> None:
     db.sql(SETUP)
     before = db.snapshot()

@@ -417,6 +417,7 @@ def test_export_is_complete_only_without_a_filter(db: Database, repository: Repo
     assert repository.export()[0]["complete"] is False and repository.is_green(*repository.export())
 
 
+@pytest.mark.slow(ci=False)
 def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     owner = admin.get("login_user", "postgres")

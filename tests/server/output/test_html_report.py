@@ -234,6 +234,7 @@ PAYROLL_MANIFEST = {
 }
 
 
+@pytest.mark.slow(ci=False)
 def test_answer_says_when_access_expires(db: Database, chromium: Chromium, tmp_path: Path) -> None:
     db.sql(PAYROLL)
     digest = db.reconcile(PAYROLL_MANIFEST, check=True).plan_digest

@@ -99,6 +99,7 @@ def test_lock_wait_is_reported_repeatedly_except_under_no_log(db: Database, tmp_
     assert not re.search(r"\[hidden\].*elapsed", output)
 
 
+@pytest.mark.slow(ci=False)
 def test_commit_says_that_it_waits_for_a_standby(server: Cluster, runner: Runner, tmp_path: Path) -> None:
     with start_another_server(
         server.version, "wal_level = replica\nmax_wal_senders = 2\nsynchronous_standby_names = gone"

@@ -337,6 +337,7 @@ def test_grant_to_a_dropped_role_is_kept(db: Database) -> None:
     assert str(oid) in str(change)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_changes_that_would_disable_the_login_are_reported(db: Database) -> None:
     db.sql("CREATE ROLE su SUPERUSER LOGIN; CREATE ROLE g; GRANT g TO su; ALTER ROLE su SET work_mem = '1MB'")

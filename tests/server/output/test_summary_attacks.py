@@ -211,6 +211,7 @@ def test_approval_for_several_databases_counts_once(db: Database, tmp_path: Path
     assert "mallory" not in json.dumps(left), left
 
 
+@pytest.mark.slow(ci=False)
 def test_loop_with_a_shared_new_role_points_to_the_databases_option(db: Database, tmp_path: Path) -> None:
     other = db.cluster.create_database()
     manifest = {"roles": [{"name": "reader"}], "schemas": [{"name": "s", "owner": "reader"}]}

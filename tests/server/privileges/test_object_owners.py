@@ -90,6 +90,7 @@ def test_objects_of_the_database_owner_are_at_home_in_public(db: Database) -> No
     assert not result.find_skipped(change="alter_owner")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_admin_transfers_every_kind_and_undoes_it(db: Database, output: OutputFiles) -> None:
     db.sql(ROLES, "ALTER ROLE old SUPERUSER")

@@ -96,6 +96,7 @@ def test_output_leads_to_a_passing_check(db: Database, seed: int) -> None:
     assert follow(db, list_pull_requests(db, random), LOGINS)
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("seed", range(EXAMPLES, EXAMPLES + EXAMPLES // 3))
 def test_output_leads_to_a_passing_check_on_a_service(service: Callable[[Imitation], Database], seed: int) -> None:
     random = Random(seed)  # noqa: S311

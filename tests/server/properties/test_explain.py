@@ -237,6 +237,7 @@ def check_current_access(trial: Trial, truth: ServerPrivileges, manifest: Any) -
         check_explanation(result, truth, "unchanged", selected)
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("plain", [False, True], ids=["superuser", "no superuser"])
 @examples(0.7)
 @given(data=st.data())

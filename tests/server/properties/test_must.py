@@ -144,6 +144,7 @@ class World:
         }
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("example", range(100 if LONG else 2))
 def test_verdicts_agree_with_real_attempts(db: Database, admin_login: AdminLogin, random: Random, example: int) -> None:

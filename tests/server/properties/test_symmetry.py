@@ -107,6 +107,7 @@ def test_every_section_that_grants_access_has_additions() -> None:
     assert {section for section, _entry in list_additions(superuser=True)} == set(SECTIONS) - others
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "createrole"])
 def test_deleting_all_entries_revokes_what_they_granted(db: Database, superuser: bool) -> None:

@@ -176,6 +176,7 @@ def test_apply_replaces_connections_that_were_closed_during_planning(tenants: Te
     assert tenants.select(CAN_READ) == tenants.names
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize(
     "options",
     [
@@ -212,6 +213,7 @@ def test_expiry_job_needs_only_one_connection_to_login_db(db: Database) -> None:
     assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
 
 
+@pytest.mark.slow(ci=False)
 def test_login_db_is_not_blamed_for_the_connections_that_others_lack(db: Database) -> None:
     tenants = Tenants(db, db.create_admin())
     db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")

@@ -96,6 +96,7 @@ def drop_everything(db: Database) -> None:
     db.sql(f"DROP ROLE {', '.join(role for role in (*ROLES, 'newcomer', 'adm') if role in db.roles())}")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_results_are_the_same_in_any_order_of_creation(db: Database, admin_login: AdminLogin, tmp_path: Path) -> None:
     forward = observe(db, MANIFEST, tmp_path / "forward", **build(db, admin_login, 1))

@@ -98,7 +98,7 @@ def test_fault_at_any_statement_applies_all_or_nothing(trial: Trial, name: str) 
         trial.try_fault(stop, fault(name, trial.plan), converge=always or position % 6 == 0)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("name", ["backend terminated at a random moment", "module killed at a random moment"])
 def test_fault_at_any_moment_applies_all_or_nothing(trial: Trial, name: str) -> None:
     start = time.monotonic()

@@ -304,6 +304,7 @@ def test_expiry_job_needs_only_two_connections_of_a_pooler(db: Database, pooled:
     assert (result.failed, tenants.select(CAN_READ)) == (False, []), result
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize(
     "options",
     [

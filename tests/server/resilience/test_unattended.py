@@ -198,6 +198,7 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
         db.sql("ROLLBACK PREPARED 'a'")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_session_that_the_login_cannot_terminate_is_reported(db: Database) -> None:
     """Before PostgreSQL 16, the server would allow it, but a plan that only sets NOLOGIN terminates no session."""

@@ -272,6 +272,7 @@ def test_admin_login_gets_no_hint_to_drop_itself(db: Database) -> None:
 # ---- locks
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("options", [{"reassign_owned_to": "new"}, {"drop_owned": True}])
 def test_drop_waits_three_seconds_for_a_lock(old: Database, options: dict[str, Any]) -> None:
     old.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO old")

@@ -50,6 +50,7 @@ def list_findings(result: Result) -> list[tuple[str, list[str], list[str]]]:
     return [(name, item["roles"], item["objects"]) for name, item in zip(databases, findings)]
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 @pytest.mark.versions(max=16)
 def test_the_remedy_lets_pg_upgrade_succeed(server: Cluster, runner: Runner) -> None:

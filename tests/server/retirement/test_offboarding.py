@@ -39,6 +39,7 @@ def prepare(db: Database, admin: dict[str, Any]) -> Tenants:
     return tenants
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("admin", ["superuser", "createrole"])
 def test_new_owner_differs_by_database_and_trips_no_guard(db: Database, admin: str) -> None:
@@ -137,6 +138,7 @@ def finish_offboarding(db: Database, options: dict[str, Any]) -> None:
     assert "bob" not in db.roles()
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_one_check_prints_all_the_sql_that_the_admin_login_needs(db: Database) -> None:
     options = inherit_cluster(db)
@@ -187,6 +189,7 @@ def find_hints(result: Result) -> set[str]:
     return {item["hint"] for item in result.findings if item["code"] == "insufficient_privilege"}
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("elsewhere", [False, True], ids=["here", "other database"])
 def test_hint_offers_the_membership_that_the_manifest_can_declare(db: Database, elsewhere: bool) -> None:

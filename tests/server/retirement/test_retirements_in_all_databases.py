@@ -358,6 +358,7 @@ def test_check_mode_writes_nothing_in_any_database(db: Database, others: Others)
     check_nothing_remains(db)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: Others) -> None:
     other = others("_b")

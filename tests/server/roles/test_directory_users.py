@@ -386,6 +386,7 @@ def test_any_group_of_a_leaver_can_terminate_its_sessions(
     assert list(map(is_alive, sessions)) == [False, True]
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("roles", [[], [{"name": "staff"}]], ids=["undeclared group", "declared group"])
 def test_past_expiry_disables_a_declared_member_but_not_an_excepted_one(
@@ -430,6 +431,7 @@ def test_listed_member_under_except_is_not_a_directory_user(
     assert "interns" in db.members("other")
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("complete", [False, True])
 def test_task_without_the_directory_keeps_only_its_memberships(
@@ -462,6 +464,7 @@ def test_task_without_the_directory_keeps_only_its_memberships(
     assert plan_removals() == ['REVOKE "auditor" FROM "carol"', 'REVOKE "editor" FROM "alice"']
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_task_without_the_directory_agrees_with_the_sync(db: Database) -> None:
     own = {"roles": [{"name": "editor"}, {"name": "auditor"}], "memberships": [{"role": "auditor", "members": "bob"}]}

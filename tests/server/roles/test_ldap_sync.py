@@ -235,7 +235,7 @@ def test_sync_keeps_a_login_that_has_only_a_password(db: Database, directory: sl
     assert not db.reconcile(manifest, passwords=passwords, check=True).changed
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     def write_sid(rid: int) -> str:
         raw = bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, 4_000_000_001, 22, 33, rid)
@@ -252,7 +252,7 @@ def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.D
     assert list_members(db, "shop_reader") == {"ann", "petr"} and db.attribute("petr", "rolcanlogin"), output
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("mode", RUN_OPTIONS["reconciliation_mode"]["choices"])
 def test_mode_removes_users_or_is_refused(db: Database, directory: slapd.Directory, tmp_path: Path, mode: str) -> None:
     apply_manifest(db, tmp_path, "roles: [{name: shop_reader}]")
@@ -265,6 +265,7 @@ def test_mode_removes_users_or_is_refused(db: Database, directory: slapd.Directo
         assert "failed=1" in output and "Use adopt or authoritative" in output, output
 
 
+@pytest.mark.slow(ci=False)
 def test_planning_and_connection_variables_are_obeyed(
     db: Database, directory: slapd.Directory, admin_login: AdminLogin, tmp_path: Path
 ) -> None:

@@ -204,6 +204,7 @@ def test_new_membership_follows_a_stated_attribute_that_additive_mode_skips(
         assert count_tenants(db) == expected
 
 
+@pytest.mark.slow
 @new
 def test_advice_keeps_access_with_until_and_after_its_removal(db: Database, admin: dict[str, Any]) -> None:
     hint = find_hint(db.reconcile(declare(until=UNTIL), **admin)) or ""

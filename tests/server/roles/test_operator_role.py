@@ -127,6 +127,7 @@ def test_attributes_that_need_a_superuser_are_refused(db: Database, flag: str) -
     assert any(problem["role"] == "test_role" and flag.upper() in str(problem).upper() for problem in result.problems)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_admin_login_changes_only_its_own_roles_in_16_and_later(db: Database) -> None:
     db.sql("CREATE ROLE admin_login LOGIN CREATEROLE", "CREATE ROLE other_role")

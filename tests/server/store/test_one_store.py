@@ -82,6 +82,7 @@ def test_database_that_always_refuses_does_not_block_the_store(db: Database, oth
     assert [each["objects"] for each in result.find_findings("state_store_unchecked")] == [[closed]]
 
 
+@pytest.mark.slow
 def test_search_that_cannot_look_fails(db: Database, others: Others) -> None:
     admin = create_shop(db, db.create_admin)
     busy = others("_busy").info.dbname
@@ -111,6 +112,7 @@ def close_state_db(db: Database) -> None:
     db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC, adm")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("creator", ["the admin login", "the bootstrap superuser"])
 def test_apply_fails_after_its_plan_if_the_store_refuses_the_login(db: Database, creator: str) -> None:
     admin = create_shop(db, db.create_admin)

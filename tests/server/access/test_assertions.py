@@ -315,7 +315,6 @@ def test_assertion_fails_once_a_path_is_complete(
     check_reported(db.changes_nothing(manifest).warnings, words)
 
 
-@pytest.mark.smoke
 def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
     db.sql(BILLING)
     for place, words in (

@@ -78,7 +78,6 @@ def test_explanation_includes_every_membership_and_the_manifest_entry(inventory:
     assert find_entry(result, "app", "role", "team", privilege="INHERIT")["entry"] == "memberships[1].members"
 
 
-@pytest.mark.smoke
 def test_check_mode_explains_what_the_run_will_grant(inventory: Database) -> None:
     predicted = explain_plan(inventory.reconcile, ["app", "inventory_editor"], MANIFEST, check=True)
     assert {entry["plan"] for entry in find_entries(predicted, "app", "table")} == {"gained"}

@@ -47,7 +47,6 @@ def in_cluster(db: Database, manifest: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-@pytest.mark.smoke
 def test_only_usable_access_counts(db: Database, admin_login: AdminLogin) -> None:
     db.sql(
         "CREATE ROLE owner; CREATE SCHEMA s AUTHORIZATION owner; CREATE TABLE s.t (id int, total int)",

@@ -15,8 +15,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
 from tests.support.harness import Database, Result
 from tests.support.summaries import list_lines
 
-pytestmark = pytest.mark.smoke
-
 READ = "{role: app, privileges: [SELECT], object: {type: table, schema: s, name: t}}"
 MANIFEST = f"""
 roles: [{{name: app, login: true}}]
@@ -53,6 +51,7 @@ def check_guard(db: Database, manifest: Any, *words: str) -> Result:
     return applied
 
 
+@pytest.mark.smoke
 def test_undeclared_login_loses_access_only_if_approved(shop: Database) -> None:
     kept = shop.converge(MANIFEST, ignore_roles="*")
     assert shop.value("SELECT has_table_privilege('old', 's.t', 'SELECT')")
@@ -66,6 +65,7 @@ def test_approved_plan_revokes_from_connected_logins(shop: Database) -> None:
     assert not shop.value("SELECT has_table_privilege('old', 's.t', 'SELECT')")
 
 
+@pytest.mark.smoke
 def test_approval_covers_only_the_losses_that_were_shown(shop: Database) -> None:
     shop.sql("CREATE ROLE readers; GRANT readers TO old; REVOKE ALL ON s.t FROM old; GRANT SELECT ON s.t TO readers")
     check = shop.reconcile(MANIFEST, check=True)
@@ -81,6 +81,7 @@ def test_approval_covers_only_the_losses_that_were_shown(shop: Database) -> None
     shop.fails(MANIFEST, "not_approved", approve=before.plan_digest, check_too=False)
 
 
+@pytest.mark.smoke
 def test_revoking_connect_from_public_is_guarded(db: Database) -> None:
     """A connected exporter and a login that keeps its privileges would be unable to reconnect."""
     db.sql(
@@ -175,6 +176,7 @@ def test_hidden_admin_option_is_removed(db: Database) -> None:
     assert db.members("team") == set()
 
 
+@pytest.mark.smoke
 def test_view_breaks_when_its_owner_loses_access(shop: Database) -> None:
     shop.sql("CREATE ROLE rep; GRANT USAGE ON SCHEMA s TO rep; GRANT SELECT ON s.t TO rep")
     shop.sql("CREATE SCHEMA r; CREATE VIEW r.v AS SELECT a FROM s.t; ALTER VIEW r.v OWNER TO rep")

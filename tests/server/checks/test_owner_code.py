@@ -50,7 +50,6 @@ def test_view_recreated_by_a_superuser_causes_a_warning(db: Database) -> None:
     assert list_exposed_code(db.converge(READER)) == ["view api.v for web"]
 
 
-@pytest.mark.smoke
 def test_schema_of_a_superuser_causes_few_warnings(db: Database) -> None:
     """Only objects granted through a wildcard are reported, each of them once."""
     db.sql("CREATE SCHEMA api; CREATE TABLE api.t (a int); CREATE VIEW api.v AS SELECT * FROM api.t")

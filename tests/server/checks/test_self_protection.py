@@ -29,7 +29,6 @@ def world(db: Database) -> Database:
 
 
 @pytest.mark.always
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("role", "fields", "admin_login", "words"),
     [
@@ -85,7 +84,6 @@ def test_settings_that_prevent_a_login_are_refused(world: Database, setting: str
         world.converge(manifest, login_user="adm")
 
 
-@pytest.mark.smoke
 def test_harmless_changes_to_the_login_are_applied(world: Database) -> None:
     fields = "superuser: true, createrole: true, connection_limit: 0, password_valid_until: '2098-01-01T00:00:00Z'"
     world.converge(f"roles: [{{name: root, {fields}}}, {{name: lo, login: true, connection_limit: 2}}]", **ROOT)

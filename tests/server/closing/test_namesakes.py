@@ -80,7 +80,6 @@ SOURCES = {
 
 
 @pytest.mark.always
-@pytest.mark.smoke
 @pytest.mark.parametrize("source", SOURCES)
 def test_consent_plans_no_sql_and_covers_one_column(db: Database, admin: dict[str, Any], source: str) -> None:
     granting, entries, accepts_first = SOURCES[source]

@@ -13,8 +13,6 @@ from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
 from tests.support.state_store import AdminLogin
 
-pytestmark = pytest.mark.smoke
-
 CHANGES = {
     "create role": ("", "roles: [{name: n}]"),
     "alter role": ("CREATE ROLE r CREATEDB", "roles: [{name: r}]"),
@@ -58,6 +56,7 @@ CHANGES = {
 }  # fmt: skip
 
 
+@pytest.mark.smoke
 @pytest.mark.slow
 @pytest.mark.parametrize(("change", "process"), [*((change, False) for change in CHANGES), ("grant", True)])
 def test_check_mode_predicts_the_run(db: Database, change: str, process: bool) -> None:
@@ -105,6 +104,7 @@ def test_digest_does_not_depend_on_catalog_order(db: Database) -> None:
     assert after.plan_digest == before.plan_digest
 
 
+@pytest.mark.smoke
 def test_digest_changes_with_the_plan_and_options(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int); GRANT SELECT ON s.t TO r")
     digests = {

@@ -10,11 +10,10 @@ import pytest
 
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 
+@pytest.mark.smoke
 def test_all_privileges_need_one_run(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE ROLE o; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE SEQUENCE s.q")
     result = db.converge(
@@ -63,6 +62,7 @@ grants:
     assert "r=r/postgres" in (db.acl("s.t") or ())
 
 
+@pytest.mark.smoke
 def test_new_table_needs_only_its_own_grant(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t1 (); CREATE TABLE s.t2 (); CREATE TABLE s.t3 ()")
     db.sql("GRANT USAGE ON SCHEMA s TO r")
@@ -81,6 +81,7 @@ def test_new_table_needs_only_its_own_grant(db: Database) -> None:
     assert db.acl("s.t4") == {f"postgres={db.full}/postgres", "r=r/postgres"}
 
 
+@pytest.mark.smoke
 def test_privilege_removed_from_a_list_is_revoked(db: Database) -> None:
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     both = R + "grants: [{role: r, privileges: [SELECT, INSERT], object: {type: table, schema: s, name: t}}]"

@@ -130,7 +130,6 @@ def test_digest_does_not_depend_on_access_to_pg_hba_conf(db: Database) -> None:
     assert not db.reconcile(manifest, approve=reviewed.plan_digest).failed
 
 
-@pytest.mark.smoke
 def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     manifest = "roles: [{name: app, login: true}]"
@@ -154,7 +153,6 @@ def test_review_does_not_approve_a_published_store(db: Database) -> None:
     db.fails(manifest, "not_approved", plan=plan, state_db=db.name, **SECRETS)
 
 
-@pytest.mark.smoke
 def test_review_approves_the_store_only_in_the_announced_database(db: Database) -> None:
     plan = approval(review(db, APP, {}))
     db.fails(APP, "not_approved", plan=plan, state_db=db.name, **SECRETS)

@@ -208,7 +208,6 @@ def test_two_manifests_agree_on_the_expiry_of_a_usage(db: Database, admin: dict[
         assert_no_drift(db, manifest, admin)
 
 
-@pytest.mark.smoke
 @pytest.mark.each_version
 def test_usage_in_an_unlisted_schema_ends_unless_the_role_had_it_before(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, "CREATE FUNCTION s.one() RETURNS int RETURN 1; GRANT USAGE ON SCHEMA s TO ben")

@@ -115,7 +115,6 @@ def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any
     assert has(db, kind)
 
 
-@pytest.mark.smoke
 def test_overlapping_entry_needs_approval_to_outlast_an_expiry(db: Database, admin: dict[str, Any]) -> None:
     expiring = select_entry("ann", "*", SOON)
     db.converge({"grants": [expiring]}, **admin)
@@ -391,7 +390,6 @@ def test_grant_expires_with_its_role(db: Database, admin: dict[str, Any]) -> Non
     assert not db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("expiring", ["grant", "role"])
 def test_expiry_removes_an_existing_grant_option(db: Database, admin: dict[str, Any], expiring: str) -> None:
     """With the option, the grantee could block the revocation by granting the privilege to another role."""

@@ -108,7 +108,6 @@ def test_temporary_access_expires(shop: Database) -> None:
     assert reconcile(shop).sql == []
 
 
-@pytest.mark.smoke
 def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
     first = grant(shop, "2h")
     pass_hours(shop, 1)
@@ -173,7 +172,6 @@ def test_request_must_be_allowed_by_the_manifest(shop: Database) -> None:
 POLICY = "roles: [{name: shop_editor, external: true, temporary_access: {eligible: %s, max_duration: %s}}]"
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(("member", "duration"), [("bob", "8h"), ("alice", "365d")])
 def test_wider_policy_takes_effect_only_once_approved(
     shop: Database, login: dict[str, Any], member: str, duration: str

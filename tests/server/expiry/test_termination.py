@@ -194,7 +194,6 @@ def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
     assert not has(db, "login")
 
 
-@pytest.mark.smoke
 def test_idle_session_is_terminated_if_it_could_set_the_role(db: Database, admin: dict[str, Any]) -> None:
     db.converge({**declare("login", SOON), **declare("membership", None)}, reconciliation_mode="additive", **admin)
     ann = db.connect("ann")

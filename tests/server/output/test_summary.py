@@ -23,11 +23,10 @@ from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
 
-pytestmark = pytest.mark.smoke
-
 Login = Callable[..., dict[str, Any]]
 
 
+@pytest.mark.smoke
 def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: Login) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE intern LOGIN; CREATE SCHEMA s AUTHORIZATION o")
     db.sql("SET ROLE o; CREATE TABLE s.t (a int); GRANT USAGE ON SCHEMA s TO intern; GRANT SELECT ON s.t TO intern")
@@ -61,6 +60,7 @@ def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: 
     assert db.reconcile(manifest, **login).summary == [f"{where}: no changes"]
 
 
+@pytest.mark.smoke
 def test_every_grantee_is_named(db: Database) -> None:
     """A grantee is hidden neither by its other gains nor by another role with the same privilege."""
     db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (a int); CREATE TABLE hr.staff (a int); CREATE ROLE contractors")
@@ -140,6 +140,7 @@ def test_tenants_share_lines_and_an_outlier_gets_its_own(db: Database) -> None:
     assert sum("t7_reader" in item["roles"] for item in result.access_changes) == 3
 
 
+@pytest.mark.smoke
 def test_names_cannot_pose_as_part_of_the_plan(db: Database) -> None:
     db.sql('CREATE ROLE "PUBLIC"; CREATE ROLE "a"", b"; CREATE TABLE "t(), public.u()" ()')
     db.sql("""GRANT SELECT ON "t(), public.u()" TO "PUBLIC", "a"", b" """)
@@ -270,6 +271,7 @@ def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret
     assert "********" not in json.dumps(result) + OutputFiles(output, db.name).get(".html").read_text()
 
 
+@pytest.mark.smoke
 def test_all_outputs_include_the_summary_and_the_guard_findings(db: Database, tmp_path: Path) -> None:
     """A new schema owner breaks the foreign keys of the former one, which still owns the tables."""
     db.sql("CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION old; SET ROLE old; CREATE TABLE s.p (id int PRIMARY KEY)")

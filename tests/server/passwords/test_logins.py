@@ -15,8 +15,6 @@ from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.passwords import AdminLogin, K
 
-pytestmark = pytest.mark.smoke
-
 SECRET = "Alder-kiosk-3318"
 PASSWORDS: dict[str, Any] = {"passwords": {"r": SECRET}}
 OMITTED = "roles: [{name: r}]"
@@ -24,6 +22,7 @@ DISABLED = "roles: [{name: r, login: false}]"
 DISABLE = ['ALTER ROLE "r" NOLOGIN', 'ALTER ROLE "r" PASSWORD NULL']
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("exists", [False, True])
 def test_password_makes_a_role_a_login(db: Database, exists: bool) -> None:
     if exists:
@@ -47,6 +46,7 @@ def test_password_does_not_make_an_expired_role_a_login(db: Database) -> None:
     assert db.attribute("r", "rolcanlogin") is False
 
 
+@pytest.mark.smoke
 def test_forgotten_passwords_stop_at_a_guard(db: Database) -> None:
     db.sql(f"CREATE ROLE r LOGIN PASSWORD '{SECRET}'")
     assert any("an apply would fail here" in text for text in db.reconcile(OMITTED, check=True).warnings)
@@ -55,6 +55,7 @@ def test_forgotten_passwords_stop_at_a_guard(db: Database) -> None:
     assert db.converge(OMITTED, approve=True).sql == ['ALTER ROLE "r" NOLOGIN']
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("options", [{}, K], ids=["without_key", "with_key"])
 def test_disabled_login_loses_its_password(db: Database, admin_login: AdminLogin, options: dict[str, Any]) -> None:
     db.sql("CREATE ROLE r LOGIN PASSWORD 'set by hand'")

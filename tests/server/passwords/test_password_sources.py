@@ -36,7 +36,6 @@ def test_password_from_the_passwords_option_works(db: Database, admin_login: Adm
     assert db.logs_in("r", "new")
 
 
-@pytest.mark.smoke
 def test_login_keeps_its_password_without_the_passwords_option(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     db.converge(PASSWORDS_R, passwords={"r": "s3cret"}, **options)

@@ -48,7 +48,6 @@ def test_columns_are_granted_in_one_statement(db: Database) -> None:
     assert result.counts["grants"] == {"granted": 4, "revoked": 0}
 
 
-@pytest.mark.smoke
 def test_all_grants_every_column_privilege(db: Database) -> None:
     setup(db)
     db.converge(R + format_grants(format_entry("ALL", "a")))

@@ -11,8 +11,6 @@ import pytest
 from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
-pytestmark = pytest.mark.smoke
-
 SO = "roles: [{name: r}, {name: o}]\nschemas: [{name: s}]\n"
 
 
@@ -31,6 +29,7 @@ def test_public_execute_cannot_be_revoked_in_one_schema(db: Database) -> None:
     assert "global" in result.text.lower() or "schema" in result.problems[0]["message"]
 
 
+@pytest.mark.smoke
 def test_public_execute_can_be_revoked_globally(db: Database) -> None:
     setup(db)
     manifest = SO + KEEP + format_default(format_grant("EXECUTE", "function", "PUBLIC", "absent"), schema=None)
@@ -41,6 +40,7 @@ def test_public_execute_can_be_revoked_globally(db: Database) -> None:
     db.changes_nothing(manifest)
 
 
+@pytest.mark.smoke
 def test_default_privileges_apply_to_the_declared_owner(db: Database) -> None:
     setup(db)
     manifest = SO + KEEP + format_default(format_grant("SELECT", "table"))
@@ -219,6 +219,7 @@ def test_default_privileges_apply_only_to_objects_of_their_owner(db: Database) -
     assert {key[0] for key in db.defaults()} == {"o"}
 
 
+@pytest.mark.smoke
 def test_defaults_of_undeclared_owners_are_revoked(db: Database) -> None:
     setup(db)
     db.sql("CREATE ROLE p; ALTER DEFAULT PRIVILEGES FOR ROLE p IN SCHEMA s GRANT SELECT ON TABLES TO r")

@@ -62,7 +62,6 @@ def get_owner(db: Database, relation: str) -> str:
     return str(db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = %s::regclass", relation))
 
 
-@pytest.mark.smoke
 def test_objects_of_other_roles_are_reported_without_warnings(db: Database, tmp_path: Path) -> None:
     db.sql(ROLES, 'CREATE TABLE s.items (id serial); CREATE COLLATION s.c FROM "C"')
     result = db.converge(declare(enforce=False))

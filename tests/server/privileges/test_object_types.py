@@ -227,7 +227,6 @@ def objects(db: Database) -> ObjectSet:
     return ObjectSet(db)
 
 
-@pytest.mark.smoke
 def test_all_grants_every_privilege_of_the_object_type(objects: ObjectSet) -> None:
     result = objects.db.converge(objects.format_manifest(objects.format_entries(every=True)))
     assert objects.read_acls() == objects.expect_acls("r=all")

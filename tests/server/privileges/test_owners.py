@@ -14,8 +14,6 @@ from tests.support.closing import find_open
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 SELECT_T = "grants: [{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}]\n"
@@ -53,6 +51,7 @@ def test_wildcard_skips_objects_that_the_role_owns(db: Database) -> None:
     assert db.acl("s.o") == {f"postgres={db.full}/postgres", "r=r/postgres"}
 
 
+@pytest.mark.smoke
 def test_owner_keeps_its_privileges(db: Database) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE x; CREATE SCHEMA s AUTHORIZATION x; CREATE TABLE s.t (a int); "
@@ -101,6 +100,7 @@ def test_mode_decides_whether_a_schema_changes_its_owner(db: Database, mode: str
     assert set(db.defaults()) == {("w", "s", "r")}
 
 
+@pytest.mark.smoke
 def test_owner_change_keeps_declared_grants(db: Database) -> None:
     db.sql(
         "CREATE ROLE z; CREATE ROLE w; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION w; GRANT USAGE ON SCHEMA s TO z, r"
@@ -169,6 +169,7 @@ def test_additive_override_works_with_an_owner_change(db: Database) -> None:
     assert result.suppressed_revoke_count == 2
 
 
+@pytest.mark.smoke
 def test_new_schema_and_its_grants_need_one_run(db: Database) -> None:
     db.converge(
         "roles: [{name: z}, {name: r}]\nschemas: [{name: n, owner: z}]\n"

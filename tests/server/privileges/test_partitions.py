@@ -65,7 +65,6 @@ def test_except_closes_all_partitions_and_undo_restores_them(
     assert list_readable(db) == before
 
 
-@pytest.mark.smoke
 def test_column_privileges_are_tolerated_until_the_partition_is_detached(db: Database) -> None:
     db.sql(PARTITIONS, f"GRANT SELECT (a, b) ON {CARDS} TO bi")
     manifest = manage(select_entry("bi", "cards", columns="a"))

@@ -11,8 +11,6 @@ import pytest
 from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
-pytestmark = pytest.mark.smoke
-
 #: Manual grants to PUBLIC, as SQL. PostgreSQL makes none of them by default.
 GRANTS = (
     "USAGE ON SCHEMA inventory",
@@ -29,6 +27,7 @@ CREATE MATERIALIZED VIEW inventory.a_result AS SELECT 1 AS id; CREATE SEQUENCE i
 """
 
 
+@pytest.mark.smoke
 @pytest.mark.slow
 @pytest.mark.parametrize("grant", GRANTS)
 def test_grants_to_public_in_a_managed_schema_are_revoked(db: Database, grant: str) -> None:
@@ -112,6 +111,7 @@ def test_undeclared_grants_to_public_are_kept_outside_managed_schemas(db: Databa
     assert db.acl("s.u") == {f"postgres={db.full}/postgres", "=r/postgres"}
 
 
+@pytest.mark.smoke
 def test_declared_grant_to_public_is_made(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     result = db.converge(f"grants: [{format_public_entry('SELECT', '{type: table, schema: s, name: t}', 'present')}]")

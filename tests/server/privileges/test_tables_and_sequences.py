@@ -13,8 +13,6 @@ import pytest
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import UNCONNECTED, Database
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 
@@ -29,6 +27,7 @@ def create_partitioned_table(db: Database) -> None:
     )
 
 
+@pytest.mark.smoke
 def test_wildcard_for_tables_covers_partitioned_tables(db: Database) -> None:
     create_partitioned_table(db)
     db.converge(R + f"grants: [{format_grant('table', '*')}]")
@@ -77,6 +76,7 @@ def test_grant_on_a_partitioned_table_does_not_affect_its_partitions(db: Databas
     assert db.acl("s.pt1") == {f"postgres={db.full}/postgres"}
 
 
+@pytest.mark.smoke
 def test_missing_table_is_reported(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int)")
     good = [format_grant("table", "t", privilege) for privilege in ("SELECT", "INSERT", "UPDATE", "DELETE", "TRIGGER")]
@@ -190,6 +190,7 @@ def test_privileges_that_do_not_apply_to_the_object_type_are_refused(db: Databas
     assert any(target.split(",")[0].strip("{}").split(": ")[1] in problem["message"] for problem in result.problems)
 
 
+@pytest.mark.smoke
 def test_insert_on_a_table_implies_usage_on_the_sequences_of_serial_columns(db: Database) -> None:
     """Identity columns do not need it."""
     db.sql("CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a serial, b int GENERATED ALWAYS AS IDENTITY)")

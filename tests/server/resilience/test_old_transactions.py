@@ -14,8 +14,6 @@ from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.state_store import ELIGIBLE, REVOKE_TEMPORARY_ACCESS, create_shop, temporary_access
 
-pytestmark = pytest.mark.smoke
-
 
 @pytest.fixture
 def db(server: Cluster, runner: Runner) -> Iterator[Database]:
@@ -33,6 +31,7 @@ def pass_transactions(db: Database) -> None:
     db.connection = db.connect()
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(min=16, max=18)
 def test_old_admin_option_still_identifies_the_grantor(db: Database) -> None:
     admin = create_shop(db, db.create_admin)

@@ -124,7 +124,6 @@ def test_check_mode_on_a_standby_predicts_the_apply_on_the_primary(db: Database,
     assert [side["after"] for side in applied.diff] == [side["after"] for side in predicted.diff]
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("update", ["on_change", "on_drift"])
 def test_only_check_mode_succeeds_on_a_standby(db: Database, standby: servers.Server, update: str) -> None:
     options = {**KEY, "update_password": update}
@@ -147,7 +146,6 @@ def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Serv
     assert "sqlstate" not in result, "the standby was detected only through a server error"
 
 
-@pytest.mark.smoke
 def test_standby_is_reported_before_a_missing_approval(db: Database, standby: servers.Server) -> None:
     wait_for_replay(db, standby)
     options = {"plan": {}, **KEY, **connect_to(standby)}

@@ -15,8 +15,6 @@ from tests.support.state_store import AdminLogin
 from tests.support.strategies import quote
 from tests.support.summaries import grant
 
-pytestmark = pytest.mark.smoke
-
 OLD = """
 CREATE ROLE old LOGIN; CREATE ROLE new_owner; CREATE ROLE r; CREATE ROLE o; CREATE ROLE g; CREATE SCHEMA s AUTHORIZATION o;
 GRANT USAGE, CREATE ON SCHEMA s TO old;
@@ -43,6 +41,7 @@ def build_manifest(**options: Any) -> dict[str, Any]:
     return {**WANT, "retirements": [{"role": "old", **options}]}
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_owned_objects_are_reassigned_to_the_new_owner(db: Database) -> None:
     db.sql(OLD)
@@ -69,6 +68,7 @@ def test_new_owner_can_be_created_in_the_same_run(db: Database) -> None:
     assert db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = 'public.t'::regclass") == "new"
 
 
+@pytest.mark.smoke
 def test_role_without_dependencies_is_simply_dropped(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE ROLE older")
     result = db.converge({"retirements": [{"role": "old"}, {"role": "older"}, {"role": "oldest"}]})
@@ -156,6 +156,7 @@ def test_memberships_between_retired_roles_need_no_statements(db: Database) -> N
     assert result.skipped_changes == []
 
 
+@pytest.mark.smoke
 def test_adopt_and_additive_mode_drop_no_roles(db: Database) -> None:
     db.sql("CREATE ROLE old")
     want = {"retirements": [{"role": "old", "drop_owned": True}]}
@@ -322,6 +323,7 @@ def test_last_superuser_who_can_log_in_is_not_dropped(db: Database) -> None:
         db.sql("ALTER ROLE postgres LOGIN")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     "setup",
     [

@@ -105,7 +105,6 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
     check_nothing_remains(db)
 
 
-@pytest.mark.smoke
 def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) -> None:
     db.sql('CREATE ROLE "Old 2"', "GRANT new_owner TO old")
     sessions = [others("_b"), others("_c"), others("_d")]
@@ -329,7 +328,6 @@ def test_trial_apply_is_refused(db: Database, others: Others) -> None:
     assert db.reconcile(MANIFEST, check=True).changed
 
 
-@pytest.mark.smoke
 def test_approved_plan_covers_other_databases(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)

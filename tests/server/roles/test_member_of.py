@@ -11,9 +11,8 @@ import pytest
 from tests.support.harness import UNCONNECTED, Database
 from tests.support.memberships import IN_G, build_edge, new, old
 
-pytestmark = pytest.mark.smoke
 
-
+@pytest.mark.smoke
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "manifest",
@@ -58,6 +57,7 @@ def test_membership_options_need_postgresql_16_in_every_notation(db: Database, p
     assert result.problems[0]["path"] == path
 
 
+@pytest.mark.smoke
 def test_member_of_lists_all_groups_of_a_role(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE ext; CREATE ROLE other; CREATE ROLE m; CREATE ROLE x")
     db.sql("GRANT ext, other, pg_monitor TO m; GRANT ext, other, pg_monitor TO x")

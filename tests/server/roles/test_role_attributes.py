@@ -12,8 +12,6 @@ import pytest
 
 from tests.support.harness import UNCONNECTED, Database
 
-pytestmark = pytest.mark.smoke
-
 
 @pytest.mark.parametrize("want", ["{name: r}", "{name: r, connection_limit: -1}"])
 def test_omitted_connection_limit_means_unlimited(db: Database, want: str) -> None:
@@ -124,6 +122,7 @@ def test_past_or_near_expiry_causes_a_warning(db: Database, until: str, words: s
         assert warnings[0].endswith(words)
 
 
+@pytest.mark.smoke
 def test_only_changed_attributes_are_altered(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
     db.connect(user="adm").execute("CREATE ROLE r")
@@ -140,6 +139,7 @@ def test_only_changed_attributes_are_altered(db: Database) -> None:
     assert db.attribute("r", "rolconnlimit") == 3
 
 
+@pytest.mark.smoke
 def test_admin_without_superuser_creates_ordinary_roles(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
     db.converge("roles: [{name: n, superuser: false, replication: false, login: true}]", login_user="adm")
@@ -212,6 +212,7 @@ def test_attributes_of_external_roles_are_unchanged(db: Database) -> None:
     db.changes_nothing("roles: [{name: e, external: true}]")
 
 
+@pytest.mark.smoke
 @pytest.mark.slow
 @pytest.mark.parametrize("attribute", ["superuser", "createdb", "createrole", "replication", "bypassrls", "login"])
 @pytest.mark.parametrize("exists", [True, False])
@@ -247,6 +248,7 @@ def test_expiry_that_is_out_of_range_in_utc_is_refused(db: Database) -> None:
     db.converge("roles: [{name: e, password_valid_until: '9999-12-31T23:59:59Z'}]")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("lock", "key", "kept", "lifted"),
     [

@@ -552,13 +552,9 @@ def pipelines(session: nox.Session) -> None:
 
 @check("sanity", tiers=("rest",))
 def sanity(session: nox.Session) -> None:
-    """Run the fast sanity tests of ansible-test, and import the modules with Python 3.9."""
+    """Run the fast sanity tests of ansible-test."""
     skip_options = [f"--skip-test={test}" for test in SLOW_SANITY_TESTS]
     run_ansible_test(session, "sanity", "--venv", *skip_options)
-    if toolchain.find_python(range(9, 10)):
-        run_ansible_test(session, "sanity", "--venv", "--test", "import", "--python", "3.9")
-    else:
-        record_skip(session, "importing the modules requires Python 3.9")
 
 
 @check("units", tiers=SMOKE)

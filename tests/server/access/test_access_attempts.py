@@ -240,6 +240,7 @@ def test_access_changes_match_what_logins_lose_and_gain(
     assert not differences, "\n".join(differences)
 
 
+@pytest.mark.slow(ci=False)
 def test_default_privileges_of_a_login_that_reads_everything(db: Database) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE ann LOGIN IN ROLE pg_read_all_data; CREATE SCHEMA s AUTHORIZATION o")
     db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o IN SCHEMA s GRANT SELECT ON TABLES TO ann")

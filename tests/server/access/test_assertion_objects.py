@@ -205,6 +205,7 @@ def test_create_on_the_database_needs_connect(db: Database) -> None:
     assert [each["roles"] for each in result.find_findings("assertion_failed")] == [["ben"]]
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize(
     ("target", "message"),
     [

@@ -74,6 +74,7 @@ def test_approval_must_be_a_literal_extra_variable(db: Database, tmp_path: Path)
     assert db.value(HAS_ACCESS)
 
 
+@pytest.mark.slow(ci=False)
 def test_approval_for_several_databases(db: Database, tmp_path: Path) -> None:
     other = db.cluster.create_database()
     with db.connect(dbname=other) as connection:

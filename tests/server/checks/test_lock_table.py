@@ -347,6 +347,7 @@ def compare_with_server(db: Database, manifest: Any) -> None:
 # ---- alternatives without a restart
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=18)
 def test_grants_on_whole_schemas_need_no_locks(server: Cluster, runner: Runner) -> None:
     """Only tables with additional privileges are named individually."""
@@ -377,6 +378,7 @@ grants:
         ]
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=18)
 def test_plan_for_many_schemas_names_tables_only_if_the_locks_fit(server: Cluster, runner: Runner) -> None:
     manifest = """

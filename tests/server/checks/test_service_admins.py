@@ -176,6 +176,7 @@ def test_failed_revoke_is_rolled_back_and_has_a_way_out(service: Service, answer
     db.converge(MEMBER, **options)
 
 
+@pytest.mark.slow(ci=False)
 @since_16
 def test_refused_expiry_does_not_delay_the_others(service: Service) -> None:
     db = service(RDS)

@@ -285,6 +285,7 @@ def test_identical_databases_share_a_section_below_the_dangers(db: Database) -> 
     assert len(tenants.run(READER, {"t_*": tenant}, exclude_databases=[db.name, "postgres"]).summary) == 1
 
 
+@pytest.mark.slow(ci=False)
 def test_membership_is_shown_by_its_effect_in_each_database(tenants: Tenants) -> None:
     tenants.converge(READER)
     result = tenants.converge({"roles": [*READER["roles"], {"name": "bi", "login": True, "member_of": "readers"}]})
@@ -394,6 +395,7 @@ def test_gain_between_the_parts_is_guarded_and_asserted(tenants: Tenants) -> Non
     tenants.converge(READER, approve=True)
 
 
+@pytest.mark.slow(ci=False)
 def test_gain_on_future_tables_between_the_parts_is_guarded(tenants: Tenants) -> None:
     tenants.converge({"roles": [{"name": "readers"}, {"name": "app", "login": True}]})
     owner = "adm" if tenants.admin else "postgres"
@@ -463,6 +465,7 @@ def test_failure_names_the_databases_with_committed_expiries(tenants: Tenants) -
     assert result.committed_databases == tenants.names
 
 
+@pytest.mark.slow(ci=False)
 def test_expiries_are_reported_for_a_database_that_cannot_be_planned(tenants: Tenants) -> None:
     tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
     pass_expiries(tenants.db)
@@ -474,6 +477,7 @@ def test_expiries_are_reported_for_a_database_that_cannot_be_planned(tenants: Te
     assert tenants.select(CAN_READ) == []
 
 
+@pytest.mark.slow(ci=False)
 def test_lost_connection_does_not_delay_other_expiries(tenants: Tenants) -> None:
     db = tenants.db
     tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})

@@ -164,6 +164,7 @@ def test_cluster_is_moved_with_a_superuser(move: Move, tmp_path: Path) -> None:
     move.verify("postgres")
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_cluster_is_moved_without_a_superuser(move: Move) -> None:
     move.adopt(ordinary="1")

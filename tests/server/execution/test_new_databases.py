@@ -83,6 +83,7 @@ def test_plan_shows_what_public_gets_in_a_database_without_entries(service: NewS
     assert service.converge({"database_owner": "billing_owner"}).databases["billing"]["sql"] == [CREATE]
 
 
+@pytest.mark.slow(ci=False)
 def test_existing_roles_and_several_databases_share_a_plan(service: NewService) -> None:
     service.converge()
     databases = dict.fromkeys(("billing", 'Büro "1"', "third"), BILLING)
@@ -257,6 +258,7 @@ def test_name_that_login_db_would_store_in_another_encoding_is_refused(service: 
     assert "billing_owner" not in service.db.roles()
 
 
+@pytest.mark.slow(ci=False)
 def test_named_objects_are_skipped_only_until_the_first_migration(service: NewService) -> None:
     billing = with_grants(grant("app", "INSERT", "s", "invoices"))
     skipped = service.converge(billing).databases["billing"]["skipped_changes"]

@@ -159,6 +159,7 @@ def test_pull_request_fails_if_more_than_a_guard_would_stop_the_apply(
     assert words in "".join(text.splitlines()[:2])
 
 
+@pytest.mark.slow(ci=False)
 def test_comment_on_large_plans_fits_and_begins_with_the_dangers(db: Database, project: Project) -> None:
     other = db.cluster.create_database()
     db.connect(dbname=other).execute("CREATE TABLE pay ()")
@@ -239,6 +240,7 @@ def test_checks_cover_each_host_and_print_no_secret(db: Database, project: Proje
         assert PASSWORD not in text and KEY not in text
 
 
+@pytest.mark.slow(ci=False)
 def test_managed_service(db: Database, project: Project) -> None:
     create_shop(db)
     assert project.run("managed-service.yml", dashboard_password=PASSWORD, fingerprint_key=KEY).changed == 1

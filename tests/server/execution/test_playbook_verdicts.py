@@ -55,7 +55,7 @@ def test_playbook_succeeds_only_if_it_runs(db: Database, tmp_path: Path, words: 
     assert (played.status == 0, "no changes" in played.output) == (runs, runs), played.output
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - {"check_assertions"}))
 def test_playbook_does_not_repeat_an_error(db: Database, tmp_path: Path, name: str) -> None:
     (tmp_path / "access.yml").write_text("roles: [{name: app}]", encoding="utf-8")
@@ -206,6 +206,7 @@ def test_unread_subdirectory_is_refused(db: Database, tmp_path: Path, name: str)
     assert play(db, tmp_path, *words, "{manifest: [access, access/teams/hr]}").status == 0
 
 
+@pytest.mark.slow(ci=False)
 def test_unread_subdirectory_stops_neither_expiry_nor_a_query(db: Database, tmp_path: Path) -> None:
     (tmp_path / "access/old").mkdir(parents=True)
     for path in ("access/roles.yml", "access/old/roles.yml"):

@@ -346,7 +346,7 @@ def list_commands(guide: str) -> list[str]:
     return re.findall(r"^\$ (.*)", (CHECKOUT / "docs/how-to" / guide).read_text(encoding="utf-8"), re.M)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 @pytest.mark.versions(max=18)  # The package of PostgreSQL 19 has no pg_dump.
 @pytest.mark.parametrize("view_owner", ["shop_owner", "etl"])

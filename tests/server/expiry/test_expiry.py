@@ -103,7 +103,7 @@ def test_guard_refuses_in_the_same_way_after_an_expiry(db: Database, admin: dict
     assert not has(db, "membership")
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @EACH_KIND
 def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any], kind: str) -> None:
     db.converge(declare(kind, SOON), approve=True, **admin)
@@ -308,6 +308,7 @@ def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> 
     assert not has(db, "membership")
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("obstacle", ["ALTER TABLE {} ADD extra int", "ALTER TABLE {} OWNER TO postgres; COMMIT"])
 def test_many_obstacles_do_not_keep_other_access_from_expiring(db: Database, obstacle: str) -> None:
     admin = create_shop(db, db.create_admin)

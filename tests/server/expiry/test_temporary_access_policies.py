@@ -243,7 +243,7 @@ def test_group_that_changes_authentication_is_reported(shop: Shop) -> None:
     assert any("authenticates" in each["message"] and "pat" in each["roles"] for each in shop.apply(declare()))
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 @pytest.mark.parametrize("inherit", [True, False], ids=["inherit", "noinherit"])
 def test_missing_connect_is_reported_by_the_plan_and_the_request(shop: Shop, inherit: bool) -> None:

@@ -66,7 +66,7 @@ def check_terminated(result: Result, session: Session) -> None:
     assert not is_alive(session)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_blocker_that_loses_access_is_named_and_spared(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare("privilege", None), **admin)
     loader = block(db, "ann", "t")
@@ -101,7 +101,7 @@ def test_blocked_expiry_does_not_delay_the_others(db: Database, admin: dict[str,
     assert db.converge({}, **EXPIRED_ONLY, **admin).sql == ['REVOKE SELECT ON TABLE "s"."u" FROM "ann"']
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_locked_view_delays_no_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.sql("CREATE VIEW s.v AS SELECT * FROM s.u; ALTER VIEW s.v OWNER TO owner")
     db.converge(declare("membership", SOON), **admin)
@@ -453,7 +453,7 @@ def test_undeclared_member_of_an_expiring_group_causes_a_warning(db: Database, a
     check_warning_is_true(db, admin, db.converge(manifest, approve=True, **admin), ["team"])
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_nested_group_causes_a_warning_if_additive_mode_skips_its_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.converge({"roles": [{"name": "team"}], "memberships": [{"role": "team", "members": "ann"}]}, **admin)
@@ -473,7 +473,7 @@ def test_warning_covers_every_level_of_nested_groups(
     check_warning_is_true(db, admin, result, groups)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 @pytest.mark.parametrize("expiring", ["group", "membership"])
 def test_hint_for_a_nested_member_makes_the_expiry_effective(

@@ -72,7 +72,7 @@ CREATE ROLE between; GRANT g1, g2, g3, g4 TO m, guest, between; GRANT pg_monitor
 MEMBERSHIPS = "SELECT pg_get_userbyid(roleid)::text, pg_get_userbyid(member)::text FROM pg_auth_members"
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_report_has_every_membership_of_the_catalog(db: Database, tmp_path: Path) -> None:
     """This uses the role, in check mode and two runs. pg_access_info combines groups with equal access."""
     db.sql(ALIKE)

@@ -231,7 +231,7 @@ def test_review_of_a_cluster_has_the_reasons_of_all_manifests(db: Database, tmp_
     assert {row["reason"] for row in read_csv(db, tmp_path) if row["role"] == "app"} == {"the shop", "migrations"}
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.each_version
 def test_drift_job_writes_the_review_and_no_scripts(db: Database, tmp_path: Path, admin_login: AdminLogin) -> None:
     def run(playbook: str, *words: str, **variables: Any) -> Played:

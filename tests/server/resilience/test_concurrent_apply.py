@@ -136,6 +136,7 @@ def test_connection_limit_only_slows_an_apply_down(tenants: Tenants) -> None:
     assert tenants.select(CAN_READ) == tenants.names
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("module", ["pg_access_info", "pg_role_export"])
 def test_other_modules_read_concurrently_and_within_a_connection_limit(tenants: Tenants, module: str) -> None:
     db = tenants.db
@@ -240,6 +241,7 @@ def test_revokes_in_an_unlisted_login_db_are_reported_under_its_name(
     assert result["cluster"]["sql"] == [] and "Databases t_a, t_b, t_c:" in result["summary"], result
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize(("limit", "expected"), [(-1, 7), (22, 4)])
 def test_only_plenty_of_free_connections_allow_more_visits(tenants: Tenants, limit: int, expected: int) -> None:
     for name in "defg":

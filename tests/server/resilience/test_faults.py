@@ -110,6 +110,7 @@ def test_fault_at_any_moment_applies_all_or_nothing(trial: Trial, name: str) -> 
         trial.try_moment(moments.uniform(0, duration), AtMoment(name, trial.plan))
 
 
+@pytest.mark.slow(ci=False)
 def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) -> None:
     """The whole server restarts after a killed backend. It must keep a finished COMMIT."""
     name = "server crashed"
@@ -216,6 +217,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     assert contains("RemoveMember", option=None, early=False)
 
 
+@pytest.mark.slow(ci=False)
 def test_plan_converges_for_each_admin_login(db: Database) -> None:
     for admin_login in ADMIN_LOGINS:
         plan = FaultPlan(db, admin_login)

@@ -367,6 +367,7 @@ def test_check_mode_warns_if_commit_would_wait_for_a_standby(db: Database, stand
             assert asked.execute("SELECT 1 FROM pg_roles WHERE rolname = 'app'").fetchone() == (1,)
 
 
+@pytest.mark.slow(ci=False)
 def test_statement_timeout_limits_the_wait_for_a_standby(db: Database) -> None:
     with require_standbys(db, "nope"):
         start = time.monotonic()

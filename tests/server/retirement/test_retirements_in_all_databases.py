@@ -800,6 +800,7 @@ def test_missing_privileges_are_reported_for_each_database(db: Database, others:
     ]
 
 
+@pytest.mark.slow(ci=False)
 def test_blocking_session_in_another_database_is_reported(db: Database, others: Others) -> None:
     session = others("_b")
     session.execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")

@@ -167,6 +167,15 @@ def test_partition_is_drift_if_the_pattern_covers_future_tables(db: Database, ad
     assert not is_green(db, manifest, admin)
 
 
+def test_partition_is_drift_if_the_entry_expires(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"grants": [{**EVERYTHING, "until": "2999-01-01"}, CLOSE]}
+    assert not db.reconcile(manifest, **admin).failed
+    assert is_green(db, manifest, admin)
+    as_owner(db, NEXT)
+    assert not is_green(db, manifest, admin)
+    assert not db.reconcile(manifest, check=True, **admin).find_findings("only_new_partitions")
+
+
 def test_public_does_not_get_a_partition_that_is_closed_to_one_role(db: Database, admin: dict[str, Any]) -> None:
     as_owner(db, "DROP TABLE s.r_p1")
     manifest = {"grants": [*give_to("PUBLIC"), select_entry("ann", "r_p*", state="absent")]}

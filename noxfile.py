@@ -503,6 +503,8 @@ def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
     tree_top = collection.parents[2]
     return [
         (ROOT, ("ruff", "check", ".")),
+        # ansible-test's limit also applies to the files that are exempt from the project's own.
+        (ROOT, ("ruff", "check", "--isolated", "--no-cache", "--select=E501", "--line-length=160", ".")),
         (ROOT, ("ruff", "format", "--check", ".")),
         (ROOT, ("python", "tools/generate.py", "--check")),
         (ROOT, ("python", "tools/mutants.py", "--check")),

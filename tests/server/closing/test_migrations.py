@@ -86,18 +86,29 @@ OPENINGS = {
         WAGES, [*all_except("wages"), select_entry("ann", "wages", columns="year", if_exists=True)], [f"{RENAME}; {WAGES}"], "pay FROM s.staff"
     ),
     "last column renamed and another added": Case(
-        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x", hide(if_exists=True), ["ALTER TABLE s.wages RENAME pay TO sum; ALTER TABLE s.wages ADD z int"], "sum FROM s.wages"
+        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x",
+        hide(if_exists=True),
+        ["ALTER TABLE s.wages RENAME pay TO sum; ALTER TABLE s.wages ADD z int"],
+        "sum FROM s.wages",
     ),
     "copied, with listed columns": Case(
         WAGES, [*all_except("wages"), select_entry("ann", "wages", columns="year")], ["CREATE TABLE s.copy AS TABLE s.wages"], "pay FROM s.copy"
     ),
     "copied with another type": Case(WAGES, ABSENT, ["CREATE TABLE s.copy (year bigint, pay int)"], "* FROM s.copy"),
-    "renamed out of a pattern and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", all_except("wage*"), [f"{RENAME}; {TRANSFER}"], "* FROM s.staff"),
+    "renamed out of a pattern and given another owner": Case(
+        f"{WAGES}; CREATE TABLE s.newer ()",
+        all_except("wage*"),
+        [f"{RENAME}; {TRANSFER}"],
+        "* FROM s.staff",
+    ),
     "parent renamed": Case(f"{PARTITIONED}; {PARTITION}", ABSENT, [RENAME], "* FROM s.y1"),
     "renamed and given another owner": Case(f"{WAGES}; CREATE TABLE s.newer ()", ABSENT, [f"{RENAME}; {TRANSFER}"], "* FROM s.staff"),
     "new column with the hidden name in it": Case(WAGES, hide(), ['ALTER TABLE s.wages ADD "netPay2" int, ADD payday date'], '"netPay2" FROM s.wages'),
     "last column renamed after another was dropped": Case(
-        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x", hide(if_exists=True), ["ALTER TABLE s.wages RENAME pay TO sum"], "sum FROM s.wages"
+        "CREATE TABLE s.wages (year int, x int, pay int); ALTER TABLE s.wages DROP x",
+        hide(if_exists=True),
+        ["ALTER TABLE s.wages RENAME pay TO sum"],
+        "sum FROM s.wages",
     ),
     "newest table renamed": Case(WAGES, ABSENT, [RENAME], "* FROM s.staff"),
     "renamed for a successor": Case(WAGES, all_except("wages"), [f"{RENAME}; CREATE TABLE s.wages (id int)"], "* FROM s.staff"),
@@ -139,7 +150,10 @@ HARMLESS = {
     "new table after a drop": Case(WAGES, ABSENT, ["DROP TABLE s.wages", "CREATE TABLE s.new (id int)"], "* FROM s.new"),
     # The harness makes the server reuse the lowest OID whose row is vacuumed and whose file is removed. A view has no file.
     "wraparound": Case(
-        f"CREATE VIEW s.gap AS SELECT; {WAGES}", all_except("wage*"), ["CREATE TABLE s.newer ()", "", "DROP VIEW s.gap", "VACUUM pg_class", "CREATE TABLE s.tmp ()", "ALTER TABLE s.tmp RENAME TO new"], "* FROM s.new"
+        f"CREATE VIEW s.gap AS SELECT; {WAGES}",
+        all_except("wage*"),
+        ["CREATE TABLE s.newer ()", "", "DROP VIEW s.gap", "VACUUM pg_class", "CREATE TABLE s.tmp ()", "ALTER TABLE s.tmp RENAME TO new"],
+        "* FROM s.new",
     ),
     "new view of an excepted table": Case(WAGES, all_except("wages"), ["CREATE VIEW s.new AS TABLE s.wages"], "* FROM s.new"),
     "open table rebuilt beside an unused pattern": Case(
@@ -148,7 +162,10 @@ HARMLESS = {
     "new column": Case(WAGES, hide(), ["ALTER TABLE s.wages ADD more int"], "more FROM s.wages"),
     "hidden column dropped": Case(WAGES, hide(if_exists=True), ["ALTER TABLE s.wages DROP pay"], "* FROM s.wages"),
     "new column after a hidden one was dropped": Case(
-        WAGES, hide("wages", ["pay", "year"], if_exists=True), ["ALTER TABLE s.wages ADD id int", "", "ALTER TABLE s.wages DROP pay", "", "ALTER TABLE s.wages ADD more int"], "more FROM s.wages"
+        WAGES,
+        hide("wages", ["pay", "year"], if_exists=True),
+        ["ALTER TABLE s.wages ADD id int", "", "ALTER TABLE s.wages DROP pay", "", "ALTER TABLE s.wages ADD more int"],
+        "more FROM s.wages",
     ),
     "new column as the only hidden one is dropped": Case(WAGES, hide("*", if_exists=True), ["ALTER TABLE s.wages DROP pay, ADD more int"], "more FROM s.wages"),
     "table without a key swapped beside an unused pattern": Case(
@@ -161,7 +178,10 @@ HARMLESS = {
         "CREATE SCHEMA old CREATE TABLE t ()", [*ABSENT, IN_OLD], ["CREATE TABLE old.tmp (x int)", "ALTER TABLE old.tmp RENAME TO new"], "* FROM old.new"
     ),
     "unrelated table archived": Case(
-        f"{WAGES}; CREATE SCHEMA work CREATE TABLE e (x int); CREATE SCHEMA old CREATE TABLE t ()", [*ABSENT, IN_OLD], ["ALTER TABLE work.e SET SCHEMA old"], "* FROM old.e"
+        f"{WAGES}; CREATE SCHEMA work CREATE TABLE e (x int); CREATE SCHEMA old CREATE TABLE t ()",
+        [*ABSENT, IN_OLD],
+        ["ALTER TABLE work.e SET SCHEMA old"],
+        "* FROM old.e",
     ),
     "series of twins under a narrower pattern": Case(
         WAGES, [*ABSENT, select_entry("ann", "day_*", if_exists=True)], ["CREATE TABLE s.day_1 AS TABLE s.wages"], "* FROM s.day_1"

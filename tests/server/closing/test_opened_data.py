@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import pytest
@@ -15,14 +16,14 @@ from tests.support.harness import Database, Result
 from tests.support.state_store import AdminLogin, create_shop, select_entry
 
 HIDE = select_entry("editors", "t", columns="note", state="absent")
-GRANTS = [select_entry("editors", "t"), select_entry("billing", "t"), HIDE]
+GRANTS = (select_entry("editors", "t"), select_entry("billing", "t"), HIDE)
 CLOSE_U = [select_entry("editors", "*", future=False), select_entry("editors", "u", state="absent")]
 READ = "SELECT note FROM s.t"
 
 
-def declare(*groups: str, grants: list[dict[str, Any]] = GRANTS, **ann: Any) -> dict[str, Any]:
+def declare(*groups: str, grants: Sequence[dict[str, Any]] = GRANTS, **ann: Any) -> dict[str, Any]:
     roles = [{"name": "editors"}, {"name": "billing"}, {"name": "ann", "login": True, "member_of": list(groups), **ann}]
-    return {"roles": roles, "grants": grants}
+    return {"roles": roles, "grants": list(grants)}
 
 
 def list_opened(result: Result) -> list[str]:

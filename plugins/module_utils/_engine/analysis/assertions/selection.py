@@ -139,7 +139,7 @@ class ObjectIndex:
             objects = [LocatedObject(key, group, item) for group in groups for item in group.members.objects()]
             positions: dict[str, list[int]] = {}
             for position, located in enumerate(objects):
-                for name in {located.item.name, located.item.label}:
+                for name in dict.fromkeys((located.item.name, located.item.label)):
                     positions.setdefault(name, []).append(position)
             self._listings[key] = _Listing(objects, positions, NameIndex(positions))
         return self._listings[key]

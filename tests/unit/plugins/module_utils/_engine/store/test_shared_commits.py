@@ -46,12 +46,13 @@ class FailingStore(Store):
 
     def write_both(self) -> dict[str, bool]:
         """Write the first record while another thread waits with the second, and return which calls succeed."""
-        with ThreadPoolExecutor(1) as pool, self._session.lock:
-            waiting = pool.submit(self.try_to_write, "second")
-            while not (self._session.preparing or waiting.done()):
-                time.sleep(0.001)
-            is_written = self.try_to_write("first")
-        return {"first": is_written, "second": waiting.result()}
+        with ThreadPoolExecutor(1) as pool:
+            with self._session.lock:
+                waiting = pool.submit(self.try_to_write, "second")
+                while not (self._session.preparing or waiting.done()):
+                    time.sleep(0.001)
+                is_written = self.try_to_write("first")
+            return {"first": is_written, "second": waiting.result()}
 
 
 @pytest.mark.parametrize("rejected", RECORDS)

@@ -426,7 +426,7 @@ def define_full_sanity_check(core: CoreRelease) -> None:
         bin_directory = VENVS / environment / "bin"
         bootstrap_pip.replace_url_requirements(bin_directory / "python")
         arguments = ["--venv"]
-        # Checking the tests and tools, with every Python, takes ten minutes, so only two releases do it.
+        # Checking the tests and tools, with every Python, takes over half an hour, so only two releases do it.
         if core not in (RUNNABLE_CORES[0], RUNNABLE_CORES[-1]):
             print_version = "import sysconfig; print(sysconfig.get_python_version())"
             version = str(session.run(bin_directory / "python", "-c", print_version, silent=True)).strip()

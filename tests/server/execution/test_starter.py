@@ -676,7 +676,7 @@ def test_new_service_is_reachable_through_pgbouncer(server: Cluster, runner: Run
         project.follow_readme(3)
         assert db.members("pgbouncer") == set()
         (export,) = [command for command in list_commands("cluster.md") if "template1" in command]
-        assert project.run(export, **project.admin), project.output
+        assert project.run(f"{export} -e state_db=access_state", **project.admin), project.output
         exported = yaml.safe_load((project.path / "scratch/databases/template1.yml").read_bytes())
         copied = {
             "schemas": exported["schemas"],

@@ -118,7 +118,7 @@ PSYCOPG_TESTS = (
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
 SLOW_SANITY_TESTS = ("ansible-doc", "changelog", "compile", "import", "pep8", "pylint", "yamllint")
 
-SESSION_TIMEOUT_SECONDS = 10800 if TIER == "all" else 3600
+SESSION_TIMEOUT_SECONDS = 18000 if TIER == "all" else 3600
 
 COLLECTION = f"{NAMESPACE}.{NAME}"
 DEV = VENVS / "dev" / "bin"

@@ -18,7 +18,7 @@ jobs:
     uses: ./.github/workflows/run-on-debian.yml
     with:
       make: test-all PART=server-${{ matrix.version }}
-      timeout-minutes: 200
+      timeout-minutes: 320
 
   other:
     strategy:

@@ -26,6 +26,10 @@ from tests.support.summaries import grant, write_playbook
 
 CREATE = 'CREATE DATABASE "billing" OWNER "billing_owner"'
 CAN_CONNECT = "SELECT has_database_privilege(%s, 'billing', 'CONNECT')"
+CREATING_PAST_TIMEOUT = """
+SELECT pid FROM pg_stat_activity
+WHERE state = 'active' AND starts_with(query, 'CREATE DATABASE') AND query_start < clock_timestamp() - interval '1.2s'
+"""
 
 
 @pytest.fixture
@@ -204,11 +208,17 @@ def test_service_is_removed_in_three_steps(service: NewService) -> None:
 
 def test_database_is_created_as_the_session_role_despite_hostile_settings(db: Database) -> None:
     db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN NOINHERIT IN ROLE boss")
-    for setting in ("default_transaction_read_only = on", "statement_timeout = 1"):
+    for setting in ("default_transaction_read_only = on", "statement_timeout = '1s'"):
         db.sql(f"ALTER ROLE login SET {setting}")
     service = NewService(db, {})
-    service.converge({"database_owner": "billing_owner"}, login_user="login", session_role="boss")
+    options = service.build_options({"database_owner": "billing_owner"}, login_user="login", session_role="boss")
+    # CREATE DATABASE waits for this session, and so outlasts the login's timeout.
+    with db.connect(dbname="template1"):
+        run = db.start_reconcile(**options)
+        run.wait_for(db, CREATING_PAST_TIMEOUT, seconds=30)
+    assert not run.result().failed
     assert service.owner == "billing_owner"
+    assert not db.reconcile(**options).changed
 
 
 def test_reviewer_makes_the_plan_of_the_admin_login(service: NewService) -> None:

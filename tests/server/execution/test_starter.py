@@ -422,8 +422,13 @@ def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Run
             shutil.copytree(tmp_path / "saved", project.path, dirs_exist_ok=True)
             project.move(old.server, db.server)
             assert not project.run(check.removesuffix(" --check"), **project.admin, **SECRETS)
-            assert "error_code: not_approved" in project.output
-            project.follow_readme(3)
+            assert "Error code: not_approved" in project.output
+
+            assert project.run(check, **project.admin, **SECRETS), project.output
+            (warning,) = re.findall(r".*(?:\[WARNING\]|ERROR).*", project.output)
+            assert warning.endswith("would still set the passwords of shop_app, access_reader")
+            project.run_as_admin(check.removesuffix(" --check"))
+            project.run_as_admin(check)
             assert db.attribute("alice", "rolconnlimit") == 3
             assert db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
 
@@ -442,6 +447,7 @@ def test_manifest_is_checked_without_a_server(db: Database, tmp_path: Path) -> N
 def test_export_omits_the_leases_of_vault(db: Database, project: Project) -> None:
     db.sql(f'ALTER DATABASE {db.name} OWNER TO access_admin; CREATE ROLE rw; CREATE ROLE "v-1" LOGIN IN ROLE rw')
     (command,) = list_commands("vault.md")
+    assert project.run("rm -r access/cluster.yml access/databases")
     project.run_as_admin(command)
     exported = yaml.safe_load((project.path / "access/cluster.yml").read_bytes())
     assert exported["ignore_roles"] == ["v-*"]

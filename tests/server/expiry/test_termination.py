@@ -489,7 +489,8 @@ def test_hint_for_a_nested_member_makes_the_expiry_effective(
     ann.execute("UPDATE s.t SET note = ''")
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY, **admin)
-    with pytest.raises((psycopg.errors.InsufficientPrivilege, psycopg.errors.AdminShutdown)):
+    # The oldest psycopg has no error code for a terminated session.
+    with pytest.raises(psycopg.Error, match=r"permission denied for|due to administrator command"):
         ann.execute("UPDATE s.t SET note = ''")
     assert not is_alive(ann) or ann.execute("SELECT current_user").fetchone() == ("ann",)
 

@@ -89,8 +89,10 @@ def draw_manifest(db: Database, chance: random.Random) -> dict[str, Any]:
     loose = {"inherit": False} if db.version >= 16 else {}
     members: dict[str, list[dict[str, Any]]] = {}
     for name in LOGINS:
-        for group in chance.sample(GROUPS, 2):
-            members.setdefault(group, []).append({"name": name, **chance.choice(({}, loose))})
+        # The later group may inherit from the earlier one, which would contradict "inherit: false" there.
+        earlier, later = sorted(chance.sample(GROUPS, 2))
+        members.setdefault(earlier, []).append({"name": name})
+        members.setdefault(later, []).append({"name": name, **chance.choice(({}, loose))})
     for group, above in (("g2", "g0"), ("g3", "g2"), ("g4", "g3")):
         members.setdefault(above, []).append({"name": group})
     kept = chance.choice(LOGINS)

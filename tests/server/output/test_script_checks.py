@@ -46,7 +46,9 @@ def create_database(db: Database) -> None:
         session.execute("CREATE SCHEMA s; CREATE TABLE s.t ()")
 
 
+@pytest.mark.versions(max=18)
 def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_path: Path) -> None:
+    """The package of PostgreSQL 19 lacks pg_resetwal."""
     create_database(db)
     create_database(clone)
     files = OutputFiles(tmp_path, "shop")

@@ -246,6 +246,17 @@ def test_owner_of_the_schema_has_no_implied_usage_to_cancel(db: Database) -> Non
     assert "as the owner" in finding["message"]
 
 
+@pytest.mark.parametrize("role", ["pg_read_all_data", "pg_write_all_data"])
+def test_export_holds_for_a_role_with_usage_on_every_schema(
+    db: Database, admin: dict[str, Any], role: str, tmp_path: Path
+) -> None:
+    as_owner(db, f"CREATE FUNCTION s.f() RETURNS int RETURN 1; GRANT EXECUTE ON FUNCTION s.f() TO {role}")
+    manifest = db.export(tmp_path)["manifest"]
+    assert {**NO_USAGE, "role": role} in manifest["grants"]
+    (note,) = db.changes_nothing(manifest, **admin).find_findings("access_accepted")
+    assert note["message"].startswith(f'role "{role}" has USAGE on schema s')
+
+
 def test_absent_usage_that_disables_a_declared_privilege_is_flagged(db: Database, admin: dict[str, Any]) -> None:
     manifest = {"grants": [select_entry("ann", "t"), NO_USAGE]}
     for severity in ("warning", "info"):

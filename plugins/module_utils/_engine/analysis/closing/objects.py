@@ -145,8 +145,9 @@ class ObjectOpenings:
 
         # An export has no other way to say that a role lacks an implied or an initial privilege.
         if self._cancels(objects, grantee, wanted, privilege):
-            # The USAGE on a schema is not implied while PUBLIC has it, or for the schema's owner.
-            is_open = group.kind == "schema" and holder in (PUBLIC_BIT, role)
+            # The USAGE on a schema is not implied while PUBLIC has it, or for the schema's owner. A predefined role can
+            # have it without any grant.
+            is_open = group.kind == "schema" and holder in (PUBLIC_BIT, role & ~self._rules.predefined)
             return Status.EXISTING if is_open else Status.ACCEPTED
         if role & self._rules.predefined:
             return Status.ACCEPTED

@@ -110,7 +110,9 @@ def test_run_with_an_export_changes_nothing(
     reader = data.draw(st.booleans())
     with Trial(case, server, runner) as trial:
         if reader:
-            trial.db.sql("CREATE ROLE reader LOGIN CREATEROLE", f"GRANT CONNECT ON DATABASE {trial.db.name} TO reader")
+            # The export also reads the state store, in a database that the case may have closed.
+            connect = f"GRANT CONNECT ON DATABASE {trial.db.name}, postgres TO reader"
+            trial.db.sql("CREATE ROLE reader LOGIN CREATEROLE", connect)
             options["login_user"] = "reader"
         note(f"export: {options}")
         # Only a filter that matches nothing is refused.

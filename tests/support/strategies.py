@@ -36,7 +36,8 @@ ROLES = [
     "{schema}",
 ]
 NEW_ROLES = ["fresh", "New.Role", "b@proj.iam", "current_user"]
-SCHEMAS = ["s", "c.d", 'Sch"ema', "select", "ü" * 31]
+#: A name that matched the pattern "s*" only in another case would be refused as a near miss.
+SCHEMAS = ["s", "c.d", 'Odd"schema', "select", "ü" * 31]
 NAMES = ["t", "Order", "order", "a b", "100%", "q\"'q", "e.f", "*", "n" * 63, "très", "user", "%s", "back\\"]
 COMMENT = "it's \\ é"
 RELATION_PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]

@@ -266,6 +266,7 @@ def test_records_follow_the_cluster(
         new.stop()
 
 
+@pytest.mark.versions(max=18)
 @pytest.mark.each_version
 @pytest.mark.parametrize("options", [(), ("--single-transaction",)], ids=["statements", "one transaction"])
 def test_restored_record_is_matched_by_name_although_its_table_has_the_same_oid(

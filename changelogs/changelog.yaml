@@ -735,7 +735,7 @@ releases:
           timed out is not repeated.
       - Assertions, expiries and the guard for user mappings no longer count a table that a view names only in a constant. That guard also covers the rules of ``security_invoker`` views.
       - Under a schema pattern, an entry that hides several columns no longer leaves them all open in a schema whose table lacks one of them.
-      - An export no longer fails with ``access_open`` if ``pg_read_all_data`` or ``pg_write_all_data`` has a grant on an object but none on its schema.
+      - A run with an exported manifest no longer fails with ``access_open`` if ``pg_read_all_data`` or ``pg_write_all_data`` has a grant on an object but none on its schema.
       - A rotation after a refused plan no longer revokes the members of the login whose password it sets.
       - After a group or a user has expired, the next check with the directory has no change, and the directory's record does not excuse a new grant of that membership.
       - Revoking a chain of three or more grantors that ends in a column privilege no longer rolls back the apply, and the undo script restores such a chain.

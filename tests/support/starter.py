@@ -44,6 +44,18 @@ JOBS = {
 }
 
 
+def read_section(heading: int | str) -> str:
+    """Return the README's section with this number or title."""
+    (section,) = [text for text in README.split("\n## ") if text.startswith(str(heading))]
+    return section
+
+
+def list_readme_commands(heading: int | str) -> list[str]:
+    """Return a section's commands, except those that set variables: each gets a new shell, with the test's."""
+    commands = re.findall(r"^\$ (.*)", read_section(heading), re.M)
+    return [command for command in commands if not command.startswith(("export ", "read "))]
+
+
 class Project:
     """A copy of the starter project whose staging cluster is the test's server."""
 
@@ -105,15 +117,12 @@ class Project:
 
     def follow_readme(self, heading: int | str) -> None:
         """Add the entries and run the commands of the section with this number or title."""
-        (section,) = [text for text in README.split("\n## ") if text.startswith(str(heading))]
-        for name, entries in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", section, re.M | re.S):
+        for name, entries in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", read_section(heading), re.M | re.S):
             manifest = yaml.safe_load((self.path / name).read_bytes()) if (self.path / name).exists() else {}
             for key, items in yaml.safe_load(entries).items():
                 manifest[key] = manifest[key] + items if key in manifest else items
             (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
-        for command in re.findall(r"^\$ (.*)", section, re.M):
-            if command.startswith(("export ", "read ")):
-                continue  # Each command gets a new shell, with the test's variables.
+        for command in list_readme_commands(heading):
             if command.endswith("--check"):
                 self.run(command, **self.admin, **SECRETS)
                 self.paste_any_sql()

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 import psycopg
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import writes
 
 from tests.support.harness import Database, module_environment
 from tests.support.servers import Server, install_psql
@@ -99,8 +100,8 @@ def pass_expiries(db: Database, through: str = "9000-01-01") -> None:
     if db.state.execute("SELECT to_regclass('role_reconcile.entry_expiry')").fetchone() == (None,):
         return
     for table in ("entry_expiry", "temporary_access"):
-        update = f"UPDATE role_reconcile.{table} SET until = %s::date + 1 WHERE until <= %s::date + 1"
-        db.state.execute(update, [PAST, through])
+        # The collection's own UPDATE, because any other can make a restored row look original.
+        db.state.execute(writes._update(table, "until = %s::date + 1 WHERE until <= %s::date + 1"), [PAST, through])
 
 
 def is_alive(session: psycopg.Connection[Any]) -> bool:

@@ -206,13 +206,19 @@ def test_service_is_removed_in_three_steps(service: NewService) -> None:
     assert db.roles() <= {"adm"}
 
 
-def test_database_is_created_as_the_session_role_despite_hostile_settings(db: Database) -> None:
+def test_database_is_created_as_the_session_role_by_a_read_only_login(db: Database) -> None:
     db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN NOINHERIT IN ROLE boss")
-    for setting in ("default_transaction_read_only = on", "statement_timeout = '1s'"):
-        db.sql(f"ALTER ROLE login SET {setting}")
+    db.sql("ALTER ROLE login SET default_transaction_read_only = on")
     service = NewService(db, {})
-    options = service.build_options({"database_owner": "billing_owner"}, login_user="login", session_role="boss")
-    # CREATE DATABASE waits for this session, and so outlasts the login's timeout.
+    service.converge({"database_owner": "billing_owner"}, login_user="login", session_role="boss")
+    assert service.owner == "billing_owner"
+
+
+def test_creation_outlasts_the_statement_timeout_of_the_login(db: Database) -> None:
+    db.sql("CREATE ROLE login LOGIN SUPERUSER; ALTER ROLE login SET statement_timeout = '1s'")
+    service = NewService(db, {})
+    options = service.build_options({"database_owner": "billing_owner"}, login_user="login")
+    # CREATE DATABASE waits for this session.
     with db.connect(dbname="template1"):
         run = db.start_reconcile(**options)
         run.wait_for(db, CREATING_PAST_TIMEOUT, seconds=30)

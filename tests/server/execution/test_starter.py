@@ -24,7 +24,7 @@ from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.paths import CHECKOUT
 from tests.support.services import BEHAVIORS, Imitation
-from tests.support.starter import CREATE_ADMIN_LOGIN, README, SECRETS, STARTER, Project
+from tests.support.starter import CREATE_ADMIN_LOGIN, README, SECRETS, STARTER, Project, list_readme_commands
 from tests.support.summaries import grant
 from tests.support.upgrades import upgraded
 
@@ -410,7 +410,7 @@ def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Run
         project.follow_readme(1)
         project.follow_readme(3)
         project.edit("access/cluster.yml", "alice, login: true,", "alice, login: true, connection_limit: 3,")
-        check = "ansible-playbook site.yml --limit staging --check"
+        check, apply = list_readme_commands(3)
         project.run_as_admin(check)
         shutil.copytree(project.path, tmp_path / "saved")
 
@@ -421,13 +421,13 @@ def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Run
 
             shutil.copytree(tmp_path / "saved", project.path, dirs_exist_ok=True)
             project.move(old.server, db.server)
-            assert not project.run(check.removesuffix(" --check"), **project.admin, **SECRETS)
+            assert not project.run(apply, **project.admin, **SECRETS)
             assert "Error code: not_approved" in project.output
 
             assert project.run(check, **project.admin, **SECRETS), project.output
             (warning,) = re.findall(r".*(?:\[WARNING\]|ERROR).*", project.output)
             assert warning.endswith("would still set the passwords of shop_app, access_reader")
-            project.run_as_admin(check.removesuffix(" --check"))
+            project.run_as_admin(apply)
             project.run_as_admin(check)
             assert db.attribute("alice", "rolconnlimit") == 3
             assert db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])

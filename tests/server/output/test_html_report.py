@@ -89,10 +89,13 @@ def draw_manifest(db: Database, chance: random.Random) -> dict[str, Any]:
     loose = {"inherit": False} if db.version >= 16 else {}
     members: dict[str, list[dict[str, Any]]] = {}
     for name in LOGINS:
-        # The later group may inherit from the earlier one, which would contradict "inherit: false" there.
         earlier, later = sorted(chance.sample(GROUPS, 2))
-        members.setdefault(earlier, []).append({"name": name})
-        members.setdefault(later, []).append({"name": name, **chance.choice(({}, loose))})
+        options = {group: chance.choice(({}, loose)) for group in (earlier, later)}
+        if "g1" not in options and not options[later]:
+            # The login inherits the earlier group through the later one, which "inherit: false" would contradict.
+            options[earlier] = {}
+        for group in options:
+            members.setdefault(group, []).append({"name": name, **options[group]})
     for group, above in (("g2", "g0"), ("g3", "g2"), ("g4", "g3")):
         members.setdefault(above, []).append({"name": group})
     kept = chance.choice(LOGINS)

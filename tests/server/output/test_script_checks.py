@@ -46,9 +46,7 @@ def create_database(db: Database) -> None:
         session.execute("CREATE SCHEMA s; CREATE TABLE s.t ()")
 
 
-@pytest.mark.versions(max=18)
 def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_path: Path) -> None:
-    """The package of PostgreSQL 19 lacks pg_resetwal."""
     create_database(db)
     create_database(clone)
     files = OutputFiles(tmp_path, "shop")
@@ -57,8 +55,16 @@ def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_p
         assert "may be a copy" in db.psql(script, database="shop").stderr
         db.runs(script, database="shop", elsewhere="1")
     # Like a tunnel, this is another route than the task's.
-    by_tcp = ("-h", "127.0.0.1", "-d", "shop")
-    assert run_psql(files.plan, *by_tcp, "-p", str(clone.server.port)) == ""
+    assert run_psql(files.plan, "-h", "127.0.0.1", "-d", "shop", "-p", str(clone.server.port)) == ""
+
+
+@pytest.mark.versions(max=18)
+def test_restarted_server_is_recognized_only_by_its_address(clone: Database, tmp_path: Path) -> None:
+    """The package of PostgreSQL 19 lacks pg_resetwal."""
+    create_database(clone)
+    files = OutputFiles(tmp_path, "shop")
+    clone.reconcile(GRANT, check=True, login_db="shop", output_dir=files.output_dir)
+    clone.runs(files.plan, database="shop")
 
     clone.disconnect()
     restarted = servers.restart_with_oid(clone.server, 3_500_000_000)
@@ -67,7 +73,7 @@ def test_script_runs_only_on_its_own_server(db: Database, clone: Database, tmp_p
         text = files.undo.read_text(encoding="utf-8").replace(f" {clone.server.port} ", f" {restarted.port} ")
         files.undo.write_text(text, encoding="utf-8")
         by_socket = ("-h", restarted.socket_directory, "-d", "shop", *port)
-        assert "may be a copy" in run_psql(files.undo, *by_tcp, *port)
+        assert "may be a copy" in run_psql(files.undo, "-h", "127.0.0.1", "-d", "shop", *port)
         assert "address of the server has changed" in run_psql(files.undo, *by_socket, PGHOSTADDR="127.0.0.1")
         other_machine = tmp_path / "uname"
         other_machine.write_text("#!/bin/sh\necho production\n", encoding="utf-8")

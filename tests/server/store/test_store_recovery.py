@@ -272,7 +272,10 @@ def test_records_follow_the_cluster(
 def test_restored_record_is_matched_by_name_although_its_table_has_the_same_oid(
     db: Database, admin_login: AdminLogin, options: tuple[str, ...], tmp_path: Path
 ) -> None:
-    """That happens between servers from one image. Here, the restored rows are given the table's new OID."""
+    """That happens between servers from one image. Here, the restored rows are given the table's new OID.
+
+    The package of PostgreSQL 19 lacks pg_dump.
+    """
     admin = create_shop(db, admin_login)
     assert db.reconcile(declare("login", SOON), approve=True, **admin).changed
     dump = finish(start_client(db.server, "pg_dump", "-d", "postgres", "-n", "role_reconcile", "--inserts"))

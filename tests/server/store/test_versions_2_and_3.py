@@ -19,7 +19,7 @@ from tests.support.earlier_releases import ask_shop, restore_release
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.paths import CHECKOUT
 from tests.support.playbooks import Played, play
-from tests.support.state_store import EXPIRED_ONLY, PAST
+from tests.support.state_store import EXPIRED_ONLY, pass_expiries
 
 pytestmark = [pytest.mark.always, pytest.mark.each_version]
 
@@ -75,8 +75,7 @@ def run(db: Database, directory: Path, playbook: str, **variables: Any) -> Playe
 @each_release_and_login
 def test_expiries_are_enforced(db: Database, shop: dict[str, Any]) -> None:
     assert [condition for condition in EXPIRING if not ask_shop(db, condition)] == []
-    # The restore itself ends the temporary membership. An UPDATE of its row could hide that it was restored.
-    db.state.execute("UPDATE role_reconcile.entry_expiry SET until = %s WHERE until < '9000-01-01'", [PAST])
+    pass_expiries(db)
     assert not db.reconcile({}, **EXPIRED_ONLY, **shop).failed
     assert [condition for condition in EXPIRING if ask_shop(db, condition)] == []
     assert ask_shop(db, "has_table_privilege('bi', 'sales.events_1', 'SELECT')")
